@@ -24,7 +24,7 @@ OURS = {
     "onceover-broker": {"onceover-backend", "onceover-engine", "onceover-keyspace", "onceover-wire", "onceover-store"},
     "onceover-migrate": {"onceover-activity", "onceover-engine", "onceover-wire", "onceover-store", "onceover-broker", "onceover-backend", "onceover-client", "onceover-connect"},
     "onceover-activity": {"onceover-backend", "onceover-broker"},
-    "onceover-backend": set(),
+    "onceover-backend": {"onceover-engine"},
     "onceover-tls": {"onceover-backend"},
     "onceover-bullmq": {"onceover-backend", "onceover-tls"},
     "onceover-client": {"onceover-backend", "onceover-engine", "onceover-tls", "onceover-wire"},

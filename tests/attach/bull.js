@@ -40,6 +40,10 @@ const ACTIONS = {
   take: async queue => (await queue.moveToActive())?.id,
   complete: async (queue, { id }) => void (await (await queue.getJob(id)).moveToCompleted('done', false, true)),
   fail: async (queue, { id }) => void (await (await queue.getJob(id)).moveToFailed(new Error('no stock'))),
+  finish: async (queue, request) => {
+    await ACTIONS[request.fails ? 'fail' : 'complete'](queue, request);
+    return request.fails ? 'failed' : 'completed';
+  },
   log: async (queue, { id, line }) => void (await (await queue.getJob(id)).log(line)),
   progress: async (queue, { id, value }) => void (await (await queue.getJob(id)).progress(value)),
   retry: async (queue, { id }) => void (await (await queue.getJob(id)).retry()),

@@ -23,7 +23,7 @@ async function queueOf({ bullmq, prefix, queue }) {
     queues.set(name, Object.assign(new Queue(queue, options), { worker }));
   }
   const found = queues.get(name);
-  await found.getVersion();
+  await (found.getVersion?.() ?? found.waitUntilReady());
   await found.worker.waitUntilReady();
   return found;
 }
@@ -44,6 +44,18 @@ const ACTIONS = {
   take: async queue => (await queue.worker.getNextJob('maker', { block: false }))?.id,
   complete: async (queue, { id }) => void (await (await queue.getJob(id)).moveToCompleted('done', 'maker', false)),
   fail: async (queue, { id }) => void (await (await queue.getJob(id)).moveToFailed(new Error('no stock'), 'maker', false)),
+  /** Ends an active job as a worker does, and returns its outcome. `unrun` is a job that a child has failed, whose handler is not called. */
+  finish: async (queue, { id, fails }) => {
+    const job = await queue.getJob(id);
+    try {
+      if (fails || job.deferredFailure) throw new Error('no stock');
+      await job.moveToCompleted('done', 'maker', false);
+      return 'completed';
+    } catch (error) {
+      await job.moveToFailed(error, 'maker', false);
+      return job.deferredFailure ? 'unrun' : 'failed';
+    }
+  },
   park: async (queue, { id }) => (await queue.getJob(id)).moveToWaitingChildren('maker'),
   log: async (queue, { id, line }) => void (await (await queue.getJob(id)).log(line)),
   retry: async (queue, { id, state }) => void (await (await queue.getJob(id)).retry(state)),
@@ -85,7 +97,10 @@ const ACTIONS = {
   },
   flow: async (_, { bullmq, prefix, tree }) => {
     const { FlowProducer } = require(`./npm/node_modules/${bullmq}`);
-    return (await new FlowProducer({ connection: redis, prefix }).add(tree)).job.id;
+    const flows = new FlowProducer({ connection: redis, prefix });
+    const { job } = await flows.add(tree);
+    await flows.close();
+    return job.id;
   },
   limit: async (queue, { concurrency, rate, duration }) => {
     await queue.setGlobalConcurrency(concurrency);

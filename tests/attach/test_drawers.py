@@ -42,6 +42,8 @@ def test_release_and_replay(stage, redis, call):
     call("send", options=KEY)
     open_replay(stage, redis)
     expect(stage.at("replay.replace")).to_have_count(0)
+    # The owner is waiting, so both jobs would run.
+    expect(stage.at("replay.release")).not_to_have_class(re.compile("primary"))
     stage.click("replay.release")
     expect(stage.at("keys.release.confirm")).to_have_text("Allow changes and release key and replay")
     stage.click("keys.release.confirm")

@@ -5,6 +5,7 @@ from conformance.drivers import HOUR, BullMq, Onceover
 from conformance.test_consequences import BULL, BULLMQ, BUNQUEUE, MATCHING, ONCEOVER, ask, local
 from conformance.test_redis_port import BullMqOnOnceover
 from kit.assertions import contains, same
+from kit.prompt import Prompt
 
 PORT = pytest.param((BullMqOnOnceover, "bullmq6"), id="redis-port")
 SERVERS = [*BULLMQ, BULL, PORT, ONCEOVER, BUNQUEUE]
@@ -80,10 +81,11 @@ def test_twin_that_appears_after_the_preview(t):
 
 @pytest.mark.parametrize("server", [BULLMQ[0], ONCEOVER])
 def test_job_that_reuses_the_owners_id_is_no_twin(t):
-    t.server.add_in_state("q", "failed", key=KEY)
+    failed = t.server.add_in_state("q", "failed", key=KEY)
     t.server.add_in_state("q", "completed", key=KEY, ttl=HOUR, jobId="order-1", removeOnComplete=True)
     t.server.add("q", jobId="order-1")
-    same([row["retried"] for row in t.cli("retry", "--all", "--yes")], [True])
+    prompt = Prompt(*t.command("retry", failed)[1:])
+    same(("twice" in prompt.preview, prompt.confirm()[0]), (False, 0))
 
 
 @pytest.mark.parametrize("server", [ONCEOVER, BUNQUEUE])
@@ -142,7 +144,7 @@ def test_user_without_a_permission(t, denied, warning):
 def test_a_retry_that_would_end_the_ttl_of_a_completed_job(t):
     failed = t.server.add_in_state("q", "failed", key=KEY)
     completed = t.server.add_in_state("q", "completed", key=KEY, ttl=HOUR)
-    warning = f"Job `{completed}` has completed and still holds the key"
+    warning = f"Job `{completed}` has finished and still holds the key"
     for ui in windows(t):
         preview = ui.rpc("jobsPreview", action="retry", jobs=FAILED)
         same(preview["possible"], 0)

@@ -180,6 +180,9 @@ class Trial:
                 else:
                     # Only one library adds here, so an assumption may only be too cautious.
                     assert kind in blocked, "an add that was expected to free the key was blocked"
+            # The fix for a key removes its owner if that also holds the text as its ID.
+            if "key" in blocked and blocked["key"]["fixes"][0]["action"] == "remove" and blocked["key"]["owner"] == text:
+                blocked.pop("job-id", None)
             # Removing a job can also release the key, so the key is fixed first.
             for kind in sorted(blocked, reverse=True):
                 self.check_fix(queue, text, blocked[kind])
@@ -189,12 +192,13 @@ class Trial:
     def check_fix(self, queue, text, answer):
         # A retry does not unblock the add, but the server must accept it.
         for fix in answer["fixes"]:
-            if not fix["unblocks"] and next(self.numbers) % 2:
+            if fix["action"].startswith("retry") and next(self.numbers) % 2:
                 self.run(["bash", "-c", fix["command"]], input="y\n")
                 # The other commands expect the state before the retry.
                 why = self.ask(queue, text)
                 answer = why if why["kind"] == answer["kind"] else why["also"]
-        if not answer["fixes"] or not answer["fixes"][0]["unblocks"]:
+        # The next add has only a key or only an ID, so it needs no more than the first fix.
+        if not answer["fixes"] or answer["fixes"][0]["action"].startswith("retry"):
             assert answer["kind"] == "job-id" and answer["ownerState"] in UNFINISHED, "no fix is offered"
             assert "cannot be removed" in answer["explanation"], "no reason is given for the lack of a fix"
             return

@@ -111,7 +111,7 @@ def check_mcp_and_verdicts(broker):
         same(sorted((queue, state) for state, queue in re.findall(r"\((\w+)\) in (\S+),", jobs)), JOBS)
         same(sorted(re.findall(r"^(\S+): ", queues, re.M)), QUEUES)
         for queue, key, stuck in KEYS:
-            [shown] = broker.rpc({"type": "why", "queue": queue, "key": key})["answers"]
+            shown, *_ = broker.rpc({"type": "why", "queue": queue, "key": key})["answers"]
             answers = [shown, *rows(broker, f"why --queue {queue} {key}"), api(broker).good("GET", f"/queues/{queue}/why/{key}")]
             same(pick(answers, "blocked", "stuck", "title"), [(queue, True, stuck, shown["title"])] * 3)
             contains(mcp.call("explain_key", queue=queue, key=key)[1], shown["title"])

@@ -128,7 +128,9 @@ def test_each_option_in_each_state(ephemeral, library):
     for (options, state), (_, steps), ran, add in zip(table, cases, results, logged(ephemeral)[1::2], strict=True):
         print(state, options, ran, add["why"], "|", add.get("advice"))
         check_reason(library, options, state, add, ran)
-        for sentence in filter(None, add.get("advice", "").split(" Or ")):
+        separate, advice = re.fullmatch(r"(If these are different tasks.*?\. )?(.*)", add.get("advice", "")).groups()
+        same(bool(separate), 2 not in ran)
+        for sentence in filter(None, advice.split(" Or ")):
             if "load the data in the handler" in sentence:
                 assert "start" not in steps, "the handler would have loaded the data before the add"
             else:

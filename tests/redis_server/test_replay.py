@@ -44,10 +44,10 @@ def test_remove_job_and_replay_spares_a_job_that_has_changed(page, add):
     for version in (1, 2):
         add(version, jobId="order-2", delay=HOUR)
     replay_newest(page, '{"v": 3}')
-    primary = page.at("composer").locator(".primary")
-    expect(primary).to_have_text("Remove job and replay…")
-    expect(primary).to_be_in_viewport(ratio=1)
-    primary.click()
+    way_out = page.at("replay.remove")
+    expect(way_out).to_have_text("Remove job and replay…")
+    expect(way_out).to_be_in_viewport(ratio=1)
+    way_out.click()
     expect(page.at("jobs.remove.dialog")).to_contain_text("The delayed job")
     assert page.broker.rpc({"type": "promoteJob", "id": jobs(page)[0]})["ok"]
     page.at("jobs.remove.confirm").click()

@@ -1,4 +1,5 @@
 """The requests of the replay dialog on the local broker, with each Redis library. test_replay.py tests the dialog itself."""
+import itertools
 import json
 
 import pytest
@@ -99,3 +100,36 @@ def test_an_edited_payload_is_mentioned(mail):
     detail = mail.ask("job", id=job)
     assert mail.ask("editJobData", id=job, generation=detail["generation"], dataMark=detail["dataMark"], dataText='{"v": 2}')["ok"]
     contains(history(), "payload was edited after its add")
+
+
+# For each decision in the add log, what the preview and the result must say.
+AGREEMENT = {
+    "existing.key": ("will be deduplicated", "Deduplicated"), "extended": ("will be deduplicated", "Deduplicated"),
+    "replaced": ("will replace", "replaced"), "next.held": ("will be deferred", "Deferred"), "next.updated": ("will be deferred", "Deferred"),
+}
+
+
+@pytest.mark.parametrize("library", ["bullmq5", "bullmq6"])
+@pytest.mark.parametrize("state", ["waiting", "delayed", "active", "completed"])
+def test_the_preview_the_result_and_the_log_agree(server, library, state):
+    options = {"ttl": HOUR, "extend": True, "replace": True, "keepLastIfActive": True}
+    with TextClient(server) as client, Program(client) as program:
+        mail = Mail(server, program, library)
+        for number, chosen in enumerate(names for size in range(5) for names in itertools.combinations(options, size)):
+            def call(action, queue=f"q{number}", **fields):
+                return program.ask(action, library, "bull", queue, **fields)
+
+            key = {"id": "k", **{name: options[name] for name in chosen}}
+            job = call("send", options={"deduplication": key, "delay": HOUR if state == "delayed" else 0})
+            if state in ("active", "completed"):
+                call("take")
+            if state == "completed":
+                call("complete", id=job)
+            prediction, replay = mail.preview_replay(mail.ask("adds", limit=1)["rows"][0]["seq"], 2)
+            message = mail.ask("replayJob", **replay)["message"]
+            logged = mail.ask("adds", limit=1)["rows"][0]
+            predicted, reported = AGREEMENT.get(logged["decision"], ("will create a job", "Created"))
+            facts = (prediction["chip"], predicted in prediction["why"], reported in message,
+                     "will reset" in prediction["why"], "was reset" in message)
+            is_extended = logged["decision"] == "extended"
+            same((chosen, facts), (chosen, (logged["chip"], True, True, is_extended, is_extended)))

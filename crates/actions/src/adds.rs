@@ -36,6 +36,7 @@ impl AddReport {
             (Loss::FinishedJob(_, state), Decision::Created | Decision::Replaced) => {
                 Some(format!(" The {} job with that ID was deleted.", state.as_str()))
             }
+            (Loss::KeyTtl, Decision::ExistingKey) => Some(" The key no longer has a TTL.".to_owned()),
             _ => None,
         });
         AddReport {
@@ -112,6 +113,16 @@ pub async fn add(backend: &Guarded, plan: Plan<AddJob>) -> Result<AddReport, Act
 /// Returns one sentence for each thing that an add would delete.
 pub fn loss_warnings(losses: &[Loss]) -> impl Iterator<Item = String> {
     losses.iter().map(|loss| visible_sentence(&loss.to_string()))
+}
+
+/// Returns one sentence for each effect of a replay on other work.
+pub fn replay_warnings(plan: &ReplayJob) -> Vec<String> {
+    loss_warnings(&plan.losses).chain(twin_warning(plan)).collect()
+}
+
+/// Says that a replay would run beside an unfinished job with the same key.
+pub fn twin_warning(plan: &ReplayJob) -> Option<String> {
+    plan.twin.as_ref().map(|twin| visible_sentence(&twin.to_string()))
 }
 
 /// Plans to send a job's add again, with `payload` (JSON) instead of its own if given. Changes nothing.

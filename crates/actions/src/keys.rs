@@ -90,17 +90,28 @@ async fn removal_advice(backend: &dyn Backend, address: &ServerUrl, id: &Key) ->
     format!("To free the ID, remove the job{}", command.map_or_else(|| ".".to_owned(), |line| format!(": {line}")))
 }
 
-/// Explains why the job that holds a job ID cannot be removed. Returns `None` if it can, and for a key.
-pub async fn removal_refusal(backend: &dyn Backend, id: &Key) -> Result<Option<String>, Error> {
-    if id.kind != KeyKind::JobId {
+/// Explains why the job that holds a job ID cannot be removed. Returns `None` if it can, and for a key whose owner has no custom ID.
+pub async fn removal_refusal(backend: &dyn Backend, held: &Key) -> Result<Option<String>, Error> {
+    let Some(owner) = held.owner.as_ref().filter(|_| held.kind == KeyKind::JobId || held.has_blocking_job_id()) else {
         return Ok(None);
-    }
-    let Some(detail) = backend.job(&id.queue.to_string(), &id.key).await? else { return Ok(None) };
+    };
+    let Some(detail) = backend.job(&held.queue.to_string(), &owner.id).await? else { return Ok(None) };
     let remove = JobAction::Change(JobChange::Remove);
     let links = backend.job_links(std::slice::from_ref(&detail.job), &[remove]).await?.pop().unwrap_or_default();
     // The capabilities of this connection do not matter, because the fix can be run on another one.
     let refusal = remove.refusal(&Capabilities::all(), &detail.job, &links);
     Ok(refusal.map(|refusal| refusal.to_string()))
+}
+
+/// Returns the key of the job that holds a job ID, if another job holds that key. Removing the first job does not free it.
+pub async fn second_block(backend: &dyn Backend, id: &Key) -> Result<Option<Key>, Error> {
+    if id.kind != KeyKind::JobId {
+        return Ok(None);
+    }
+    let queue = id.queue.to_string();
+    let Some(key) = backend.job(&queue, &id.key).await?.and_then(|detail| detail.job.key) else { return Ok(None) };
+    let held = backend.key(&queue, &key).await?;
+    Ok(held.filter(|held| held.blocks_adds() && held.owner.as_ref().is_some_and(|owner| owner.id != id.key)))
 }
 
 /// Describes what releasing the key would do.

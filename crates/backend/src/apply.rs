@@ -49,7 +49,7 @@ impl Guarded {
     /// Replays an add. Returns `None` if the job is gone, its ID has been reused, the payload to be sent has been edited, or the add
     /// would delete something that the plan does not name.
     pub async fn replay(&self, plan: Plan<ReplayJob>) -> Result<Option<AddResult>> {
-        let ReplayJob { source, data, replace, losses } = self.open(plan, Capability::Replay).await?;
+        let ReplayJob { source, data, replace, losses, .. } = self.open(plan, Capability::Replay).await?;
         if let ReplaySource::Job(job) = &source {
             let current = self.job(&job.queue.to_string(), &job.id).await?.map(|detail| detail.job);
             if !current.is_some_and(|now| now.added_at == job.added_at && (data.is_some() || now.may_have_data_of(job)))

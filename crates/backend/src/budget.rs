@@ -3,6 +3,7 @@
 //! [`Guarded`](crate::Guarded) enforces the budgets that are visible from outside a backend. A backend applies the others to each
 //! round trip, with [`batches`] if the server reports sizes in advance and with [`PageSize`] if it does not.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 /// Bytes that one round trip may carry, unless it carries a single larger value.
@@ -38,6 +39,20 @@ const FIRST_DELAY: Duration = Duration::from_millis(50);
 const MAX_DELAY: Duration = Duration::from_millis(500);
 const PAGE_TARGET_BYTES: u64 = ROUND_TRIP_BYTES as u64 / 2;
 const PAGE_GROWTH: u64 = 4;
+
+tokio::task_local! {
+    static RECEIVED_BYTES: Cell<usize>;
+}
+
+/// Runs `work`, and also returns the bytes that backends received for it.
+pub async fn metered<T>(work: impl Future<Output = T>) -> (T, usize) {
+    RECEIVED_BYTES.scope(Cell::new(0), async { (work.await, RECEIVED_BYTES.with(Cell::get)) }).await
+}
+
+/// Counts a response toward the enclosing [`metered`] call, if there is one. Each transport calls it.
+pub fn record_received(bytes: usize) {
+    let _ = RECEIVED_BYTES.try_with(|total| total.set(total.get() + bytes));
+}
 
 /// Splits items into batches of at most `rows` items and `budget` bytes. An item above the budget gets a batch of its own.
 pub fn batches<T>(mut items: &[T], rows: usize, budget: usize, bytes: impl Fn(&T) -> usize) -> Vec<&[T]> {

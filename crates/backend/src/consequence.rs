@@ -24,9 +24,14 @@ pub enum Consequence {
         to_string = "Cannot check whether another unfinished job has the key `{key}`, so the work may run twice. {reason}"
     )]
     MayRunTwice { key: String, reason: String },
-    /// A retry takes the key from a completed job whose TTL has not expired.
+    /// A retry lets a waiting ancestor run beside another job with the ancestor's key.
     #[strum(
-        to_string = "Job `{other_job}` has completed and still holds the key `{key}`. The retry takes the key and ends that TTL, so the work may run again."
+        to_string = "The retry lets its parent, job `{parent}`, run. Job `{other_job}` has the same key, `{key}`, so the work would run twice."
+    )]
+    ParentRunsTwice { parent: String, key: String, other_job: String },
+    /// A retry takes the key from a finished job whose TTL has not expired.
+    #[strum(
+        to_string = "Job `{other_job}` has finished and still holds the key `{key}`. The retry takes the key and ends that TTL, so the work may run again."
     )]
     EndsTtl { key: String, other_job: String },
     /// A retry runs the job although one of its children or dependencies has failed.
@@ -42,6 +47,16 @@ pub enum Consequence {
     /// A retry of a completed child takes its result away from an unfinished parent.
     #[strum(to_string = "The job's parent has not finished, and loses this job's result until it completes again.")]
     WithdrawsResult,
+    /// A retry makes the job a dependency of a parent that has stopped waiting for its children.
+    #[strum(
+        to_string = "The job's parent no longer waits for it. After the retry, the parent fails if it finishes before this job does."
+    )]
+    MayFailParent,
+    /// A promoted job keeps a key whose adds rely on `replace`.
+    #[strum(
+        to_string = "The job keeps its key, and only a delayed job can be replaced. Adds with `replace` are discarded until the key is free."
+    )]
+    EndsReplacing,
 }
 
 impl Consequence {
@@ -52,6 +67,11 @@ impl Consequence {
     /// Returns whether this is [`Consequence::RunsTwice`].
     pub fn is_second_run(&self) -> bool {
         matches!(self, Consequence::RunsTwice { .. })
+    }
+
+    /// Returns whether the change harms other jobs, so that a selection by state or filter skips it.
+    fn affects_other_work(&self) -> bool {
+        *self != Consequence::EndsReplacing
     }
 
     /// Explains why a job that gained this consequence after the preview was skipped.
@@ -73,7 +93,10 @@ impl JobAction {
             | Consequence::EndsTtl { .. }
             | Consequence::RunsWithoutChild
             | Consequence::MayRunWithoutChild
+            | Consequence::ParentRunsTwice { .. }
+            | Consequence::MayFailParent
             | Consequence::WithdrawsResult => is_retry,
+            Consequence::EndsReplacing => self == JobAction::Change(JobChange::Promote),
         };
         let without_child = (is_retry && !links.failed_children.is_empty()).then_some(Consequence::RunsWithoutChild);
         links.consequences.iter().filter(applies).cloned().chain(without_child).collect()
@@ -143,7 +166,10 @@ impl<T> Targets<T> {
                     consequences
                         .push(Consequence::RunsTwice { key: String::clone(key), other_job: String::clone(other) });
                 }
-                let unnamed = consequences.first().filter(|_| selection == Selection::Matching);
+                let unnamed = consequences
+                    .iter()
+                    .find(|found| found.affects_other_work())
+                    .filter(|_| selection == Selection::Matching);
                 if let Some(refusal) = refusal.or_else(|| unnamed.cloned().map(Refusal::NotNamed)) {
                     selected.skipped.push((job, refusal));
                     continue;

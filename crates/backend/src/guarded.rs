@@ -268,6 +268,10 @@ impl Backend for Guarded {
         self.read(self.backend.job_links(jobs, actions)).await
     }
 
+    async fn waiting_parents(&self, jobs: &[Job]) -> Result<Vec<Vec<crate::WaitingParent>>> {
+        self.read(self.backend.waiting_parents(jobs)).await
+    }
+
     async fn find_twins(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<()> {
         self.read(self.backend.find_twins(queue, search)).await
     }

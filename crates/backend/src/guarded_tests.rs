@@ -129,6 +129,8 @@ async fn changes_need_write_access() {
         guarded.set_write_access(access);
         assert_eq!(apply(&guarded, plan_removal(&guarded, 1).await).await.unwrap_err().kind, ErrorKind::ReadOnly);
         let replay = guarded.plan(ReplayJob {
+            prediction: crate::Prediction::default(),
+            twin: None,
             source: crate::ReplaySource::Job(Box::new(job("", ""))),
             data: None,
             replace: false,

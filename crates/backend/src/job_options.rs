@@ -31,21 +31,36 @@ pub fn long_name(name: &str) -> &str {
 /// Lists the paths of a library's options, such as `deduplication.ttl`.
 pub fn known(library: Library) -> impl Iterator<Item = &'static str> {
     let own = if library.system == System::Bull { BULL_OPTIONS } else { BULLMQ_OPTIONS };
-    let feature = |path: &str| match path.split_once('.').unwrap_or((path, "")) {
-        (_, "reschedule") => Feature::Reschedule,
-        (_, "keepLastIfActive") => Feature::KeepLast,
-        (_, "replace" | "extend") => Feature::Replace,
-        ("deduplication" | "debounce", _) => Feature::Key,
-        _ => Feature::JobId,
-    };
+
     [own, RUN_OPTIONS, SHARED_OPTIONS]
         .into_iter()
         .flat_map(str::split_whitespace)
         .filter(move |path| !library.lacks(feature(path)))
 }
 
+/// Returns the feature that an option belongs to.
+pub fn feature(path: &str) -> Feature {
+    match path.split_once('.').unwrap_or((path, "")) {
+        (_, "reschedule") => Feature::Reschedule,
+        (_, "keepLastIfActive") => Feature::KeepLast,
+        (_, "replace" | "extend") => Feature::Replace,
+        ("deduplication" | "debounce", _) => Feature::Key,
+        _ => Feature::JobId,
+    }
+}
+
+/// Returns whether BullMQ passed on `deduplication` without using it. A version that has the option sends it as `de`.
+pub fn has_ignored_key(options: &Value) -> bool {
+    !options["deduplication"].is_null()
+}
+
 /// Parses the options of an add. For a duplicate, `existing` has those of the job that it returned.
 pub fn parse(library: Library, options: &Value, existing: Option<&Value>) -> AddOptions {
+    let mut library = library;
+    // Before it had `deduplication`, BullMQ sent its `debounce` option as `de`.
+    if library.system == System::BullMq && library.lacks(Feature::Key) && !options["de"].is_null() {
+        library.newest_feature = Some(Feature::Key);
+    }
     let mut paths = Vec::new();
     let key_option = if library.system == System::Bull { "debounce" } else { "de" };
     for (name, value) in fields(options) {
@@ -55,6 +70,9 @@ pub fn parse(library: Library, options: &Value, existing: Option<&Value>) -> Add
         }
     }
     paths.retain(|path| !known(library).any(|name| name == path));
+    if has_ignored_key(options) && !paths.iter().any(|path| path == "deduplication") {
+        paths.insert(0, "deduplication".to_owned());
+    }
     paths.truncate(UNKNOWN_OPTIONS_MAX);
     // The libraries send some defaults.
     let is_set =

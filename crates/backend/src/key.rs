@@ -94,6 +94,8 @@ pub struct Owner {
     pub state: JobState,
     /// See [`Job::version`](crate::Job::version).
     pub version: String,
+    /// For the owner of a key, whether the job also has a custom ID that blocks adds. A release does not free that ID.
+    pub holds_job_id: bool,
     /// Whether the job is active although no worker holds its lock.
     pub abandoned: bool,
     pub added_at: Option<i64>,
@@ -288,6 +290,18 @@ impl Key {
             self.merge_duplicates(Some(Duplicates { count: 1, is_minimum: true, last_at: Some(at) }));
         }
         self
+    }
+
+    /// Returns whether freeing the key or job ID can neither repeat work nor lose any.
+    pub fn is_safe_to_free(&self) -> bool {
+        let Some(owner) = &self.owner else { return false };
+        let is_useless = owner.state == JobState::Failed || self.heals_on_next_add || self.lasting_block().is_some();
+        is_useless && !owner.state.is_unfinished() && !self.has_deferred_add
+    }
+
+    /// Returns whether an add that repeats the owner's custom ID stays blocked after a release of the key.
+    pub fn has_blocking_job_id(&self) -> bool {
+        self.kind == KeyKind::Key && self.owner.as_ref().is_some_and(|owner| owner.holds_job_id)
     }
 
     /// Returns whether a plain add with this key or job ID would create no job now.

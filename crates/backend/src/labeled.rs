@@ -5,7 +5,7 @@ use crate::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, CleanBatch, Cleaned, Cleanup, Guarded, IdentityCheck,
     Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks, JobSearch, JobsQuery, Key, NewJob, Omission,
     Outcome, Page, Pages, Queue, QueueIdentity, QueueName, QueuePolicy, QueueSystem, Result, Schedule, System,
-    TwinSearch, Writer, async_trait,
+    TwinSearch, WaitingParent, Writer, async_trait,
 };
 use std::sync::Arc;
 
@@ -212,6 +212,14 @@ impl Backend for Labeled {
 
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>> {
         self.inner.job_links(&unlabeled(jobs), actions).await
+    }
+
+    async fn waiting_parents(&self, jobs: &[Job]) -> Result<Vec<Vec<WaitingParent>>> {
+        let mut parents = self.inner.waiting_parents(&unlabeled(jobs)).await?;
+        for parent in parents.iter_mut().flatten() {
+            parent.queue = parent.queue.clone().labeled(self.system);
+        }
+        Ok(parents)
     }
 
     async fn find_twins(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<()> {

@@ -44,6 +44,7 @@ mod list_cursor;
 mod loss;
 mod pages;
 mod plan;
+mod prediction;
 mod queue;
 mod queue_health;
 mod queue_identity;
@@ -79,11 +80,12 @@ pub use plan::{
     AddJob, Change, ChangeJobs, CleanJobs, EditJob, JobCopy, Plan, ReleaseKeys, ReplayJob, ReplaySource, RestoreKeys,
     SetPaused,
 };
+pub use prediction::{KeyOwner, Prediction, decide_duplicate};
 pub use queue::{
     Limits, MinuteCount, Queue, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause, Throttle,
 };
 pub use queue_health::{MAX_WAIT_MS, QueueHealth, QueueStatus, Timing, WORKER_RESTART_MS};
-pub use queue_identity::{NameMatch, QueueIdentity, QueueName, QueueSystem, resolve_queue};
+pub use queue_identity::{NameMatch, Namesakes, QueueIdentity, QueueName, QueueSystem, resolve_queue};
 pub use refusal::{FAILED_NOT_EDITABLE, JobAction, JobLinks, Refusal};
 pub use system::{QueuePolicy, System};
 pub use tally::{ChangeCounter, Tally};
@@ -91,7 +93,7 @@ pub use text::join_list;
 /// The clock for backends and their callers. Unlike `std::time::Instant`, it stands still in a test that pauses tokio's clock.
 pub use tokio::time::Instant;
 pub use tokio::time::sleep;
-pub use twins::TwinSearch;
+pub use twins::{TwinSearch, WaitingParent};
 pub use writer::Writer;
 
 /// The result of a function that many others await, or that another crate calls.
@@ -263,6 +265,11 @@ pub trait Backend: Send + Sync {
     /// Reports a queue's unfinished jobs that have a key to `search`, for as long as its budget lasts.
     async fn find_twins(&self, _queue: &QueueName, _search: &mut TwinSearch) -> Result<()> {
         Err(self.capabilities().unsupported(Capability::Keys))
+    }
+
+    /// Returns for each failed job the ancestors that have a key and cannot run until that job completes.
+    async fn waiting_parents(&self, jobs: &[Job]) -> Result<Vec<Vec<WaitingParent>>> {
+        Ok(vec![Vec::new(); jobs.len()])
     }
 
     /// Returns the queue that an add to `queue` would go to, even if it does not exist yet.

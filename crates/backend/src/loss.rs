@@ -1,8 +1,8 @@
 //! What an add or a replay would delete. Its plan names these losses, and is not applied if there is another one.
 
 use crate::{
-    AddJob, Backend, Dedup, ErrorKind, Guarded, Job, JobAction, JobCopy, JobState, NewJob, Plan, QueueName, Refusal,
-    ReplayJob, ReplaySource, Result, System,
+    AddJob, Backend, Dedup, Guarded, Job, JobAction, JobCopy, JobState, NewJob, Plan, QueueName, Refusal, ReplayJob,
+    ReplaySource, Result,
 };
 
 /// Displays as a sentence.
@@ -20,6 +20,11 @@ pub enum Loss {
     /// The new job takes the ID of this finished job.
     #[strum(to_string = "A new job reuses the ID `{0}`, which deletes the {1} job with that ID.")]
     FinishedJob(String, JobState),
+    /// BullMQ makes the key permanent if `keepLastIfActive` meets `ttl` and `extend`.
+    #[strum(
+        to_string = "The add removes the key's TTL, because it combines `keepLastIfActive` with `ttl` and `extend`. If the key's job has finished, the key then never expires."
+    )]
+    KeyTtl,
 }
 
 /// An add that has not been sent yet.
@@ -78,8 +83,14 @@ impl Guarded {
 
     /// Plans to send an add again, with `data` as its payload if given. Fails if its job does not allow that.
     pub async fn plan_replay(&self, source: ReplaySource, data: Option<String>) -> Result<Plan<ReplayJob>> {
-        let losses = self.replay_losses(&source, data.as_deref(), false).await?;
-        Ok(self.plan(ReplayJob { source, data, replace: false, losses }))
+        let (id, add) = self.replay_options(&source, data.as_deref(), false).await?;
+        let prediction = self.predict_add(&source.queue().to_string(), id, add).await?;
+        let twin = match &prediction.add.key {
+            Some(key) if prediction.held.is_none() => self.find_twin(source.queue(), key).await?,
+            _ => None,
+        };
+        let losses = prediction.losses.clone();
+        Ok(self.plan(ReplayJob { source, data, replace: false, losses, prediction, twin }))
     }
 
     /// Reads all that a replay needs of a job that has a custom ID and allows a replay.
@@ -90,7 +101,7 @@ impl Guarded {
 
     /// Returns the key of a new add, which is its own or comes from the queue's rule.
     pub async fn add_key(&self, queue: &QueueName, job: &NewJob) -> Result<AddKey> {
-        let dedup = Dedup { extend: job.extend, replace: job.replace, ..Dedup::default() };
+        let dedup = Dedup { ttl_ms: job.ttl_ms, extend: job.extend, replace: job.replace, ..Dedup::default() };
         let own = AddKey { key: job.key.clone(), dedup, is_from_rule: false };
         Ok(self.key_under_rule(AddSource::New { queue, job }).await?.unwrap_or(own))
     }
@@ -100,7 +111,7 @@ impl Guarded {
     }
 
     /// Returns the custom job ID and the key of a replay. Fails if the replay is not allowed.
-    pub async fn replay_options<'a>(
+    async fn replay_options<'a>(
         &self,
         source: &'a ReplaySource,
         data: Option<&str>,
@@ -139,37 +150,11 @@ impl Guarded {
         self.losses(&source.queue().to_string(), id, key).await
     }
 
-    async fn losses(&self, queue: &str, id: Option<&str>, key: AddKey) -> Result<Vec<Loss>> {
-        match self.losses_in_queue(queue, id, key).await {
-            // The add will create its queue.
-            Err(error) if error.kind == ErrorKind::InvalidInput => Ok(Vec::new()),
-            losses => losses,
+    async fn losses(&self, queue: &str, id: Option<&str>, add: AddKey) -> Result<Vec<Loss>> {
+        let can_reuse_id = id.is_some() && !self.system().is_on_redis();
+        if !(can_reuse_id || add.dedup.replace || add.dedup.keep_last) {
+            return Ok(Vec::new());
         }
-    }
-
-    async fn losses_in_queue(&self, queue: &str, id: Option<&str>, key: AddKey) -> Result<Vec<Loss>> {
-        let AddKey { key, dedup, is_from_rule } = key;
-        let replaced = if is_from_rule { Loss::OwnerUnderRule } else { Loss::Owner };
-        let (is_bullmq, mut losses) = (matches!(self.system(), System::BullMq | System::Bull), Vec::new());
-        let key = key.filter(|_| dedup.replace || dedup.keep_last);
-        if let Some(id) = id.filter(|_| !is_bullmq || key.is_some())
-            && let Some(existing) = self.job(queue, id).await?
-        {
-            // The add is ignored before its key is looked at.
-            if is_bullmq || existing.job.state.is_unfinished() {
-                return Ok(losses);
-            }
-            losses.push(Loss::FinishedJob(id.to_owned(), existing.job.state));
-        }
-        let Some(key) = key else { return Ok(losses) };
-        let Some(key) = self.key(queue, &key).await? else { return Ok(losses) };
-        losses.extend(key.owner.and_then(|owner| match owner.state {
-            JobState::Active => {
-                (dedup.keep_last && key.has_deferred_add).then_some(Loss::DeferredAdd(key.deferred_version))
-            }
-            JobState::Delayed => dedup.replace.then(|| replaced(owner.id)),
-            state => (dedup.replace && !is_bullmq && state.is_unfinished()).then(|| replaced(owner.id)),
-        }));
-        Ok(losses)
+        Ok(self.predict_add(queue, id, add).await?.losses)
     }
 }

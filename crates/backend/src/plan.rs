@@ -1,8 +1,8 @@
 //! Plans. A preview shows one, and a confirmation applies it. [`Guarded`] has no way to change a server without a plan.
 
 use crate::{
-    Add, Backend, Candidate, Cleanup, Dedup, DeleteSchedule, Guarded, Instant, Job, JobAction, JobChange, Key, Loss,
-    NewJob, PurgeQueue, QueueName, Refusal, Result, Selection, SetKeyTtl, Target, Targets,
+    Add, Backend, Candidate, Cleanup, Consequence, Dedup, DeleteSchedule, Guarded, Instant, Job, JobAction, JobChange,
+    Key, Loss, NewJob, Prediction, PurgeQueue, QueueName, Refusal, Result, Selection, SetKeyTtl, Target, Targets,
 };
 use std::collections::HashSet;
 use std::ops::Deref;
@@ -103,6 +103,10 @@ pub struct ReplayJob {
     /// Whether the add gets the `replace` option.
     pub replace: bool,
     pub losses: Vec<Loss>,
+    /// The decision at the time of the preview.
+    pub prediction: Prediction,
+    /// Set if the new job would run beside an unfinished one that has its key without holding it.
+    pub twin: Option<Consequence>,
 }
 
 /// Replaces a job's payload with JSON.

@@ -1,5 +1,6 @@
 //! What identifies a queue, and which queues a name refers to.
 
+use crate::{Error, ErrorKind};
 use serde_json::{Value, json};
 use std::borrow::Cow;
 use std::fmt;
@@ -189,6 +190,69 @@ impl AsRef<QueueName> for QueueName {
 impl AsRef<QueueName> for QueueIdentity {
     fn as_ref(&self) -> &QueueName {
         &self.name
+    }
+}
+
+/// The queues of an Onceover broker that a typed name can mean. Every front end resolves names with it.
+#[derive(Debug)]
+pub struct Namesakes {
+    /// The name without `@bunqueue`.
+    typed: String,
+    ids: Vec<String>,
+}
+
+impl Namesakes {
+    /// `redis_ids` are the local IDs of BullMQ and Bull queues. `has_bunqueue` says whether a bunqueue queue has the typed name.
+    pub fn new(typed: &str, has_bunqueue: bool, mut redis_ids: Vec<String>) -> Namesakes {
+        redis_ids.retain(|id| QueueSystem::selects(typed, id));
+        let (system, name) = QueueSystem::split_typed(typed);
+        let typed = if system == Some(QueueSystem::Bunqueue) { name } else { typed }.to_owned();
+        if redis_ids.is_empty() || (has_bunqueue && system.is_none()) {
+            redis_ids.insert(0, typed.clone());
+        }
+        Namesakes { typed, ids: redis_ids }
+    }
+
+    /// Takes the name as it is, for a server that has only one queue system.
+    pub fn exactly(typed: &str) -> Namesakes {
+        Namesakes { typed: typed.to_owned(), ids: vec![typed.to_owned()] }
+    }
+
+    /// Returns the local IDs of the queues that a read covers, starting with bunqueue's. There is at least one, which need not exist.
+    pub fn all(&self) -> &[String] {
+        &self.ids
+    }
+
+    /// Returns the local ID for a request that takes a single queue, such as a change. A bunqueue queue keeps its name.
+    ///
+    /// # Errors
+    /// Several BullMQ queues match equally well.
+    pub fn one(&self) -> Result<String, Error> {
+        if self.ids.len() == 1 || self.ids[0] == self.typed {
+            return Ok(self.ids[0].clone());
+        }
+        if let [queue] = &resolve_queue(&self.typed, self.ids.iter().map(|id| QueueIdentity::parse(id)))[..] {
+            return Ok(queue.local_id().into_owned());
+        }
+        let message = format!("More than one queue is named `{}`. Use {}.", self.typed, self.quoted_except(""));
+        Err(Error::new(ErrorKind::InvalidInput, message))
+    }
+
+    /// Says that a change of the `chosen` queue leaves out its namesakes, if it has any.
+    pub fn note(&self, chosen: &str) -> Option<String> {
+        if self.ids.len() == 1 {
+            return None;
+        }
+        let library = if chosen == self.typed { "bunqueue " } else { "" };
+        let others = self.quoted_except(chosen);
+        Some(format!(
+            "This applies only to the {library}queue `{chosen}`. For a BullMQ or Bull queue with that name, use {others}."
+        ))
+    }
+
+    fn quoted_except(&self, excluded: &str) -> String {
+        let ids: Vec<String> = self.ids.iter().filter(|id| *id != excluded).map(|id| format!("`{id}`")).collect();
+        ids.join(" or ")
     }
 }
 

@@ -24,6 +24,11 @@ impl System {
         }
     }
 
+    /// Returns whether this is BullMQ or Bull, where a job keeps its ID in use for as long as it exists.
+    pub fn is_on_redis(self) -> bool {
+        matches!(self, System::BullMq | System::Bull)
+    }
+
     /// Returns why the system's Node.js library throws for this custom job ID, as in "it is an integer".
     pub fn job_id_rejection(self, id: &str) -> Option<&'static str> {
         // The library compares the ID with the text of `parseInt(id)`.

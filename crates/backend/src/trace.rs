@@ -65,6 +65,19 @@ pub enum Feature {
     Reschedule,
 }
 
+impl Feature {
+    /// Returns the oldest version of BullMQ for Node.js, as major and minor number, that is known to have the feature.
+    pub fn bullmq_version(self) -> (u64, u64) {
+        match self {
+            Feature::JobId => (1, 0),
+            Feature::Key => (5, 18),
+            Feature::Replace => (5, 59),
+            Feature::KeepLast => (5, 72),
+            Feature::Reschedule => (6, 7),
+        }
+    }
+}
+
 /// The options of an add that matter for its explanation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]

@@ -1,18 +1,26 @@
-//! The search for twins: unfinished jobs that have the same key as a job that is about to be retried.
+//! The search for twins: unfinished jobs that have the same key as a job that is about to run again.
 //!
 //! A key names only its owner. A job can have the key without owning it, because the key expired or was released, or because BullMQ
 //! retried the job. No server has an index of such jobs, so a backend reads the queue's unfinished jobs.
 
 use crate::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_JOBS, TWIN_SEARCH_TIME};
 use crate::{
-    Backend, Consequence, ErrorKind, Guarded, Instant, Job, JobAction, JobChange, JobLinks, JobState, QueueName,
+    Backend, Consequence, ErrorKind, Guarded, Instant, Job, JobAction, JobChange, JobLinks, JobState, Key, QueueName,
     Result, System, format_bytes,
 };
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 const RETRY: JobAction = JobAction::Change(JobChange::Retry);
-/// Each owner takes a request, so they are not read for a retry with more keys in one queue.
-const OWNERS_MAX: usize = 100;
+/// Up to this many keys of a queue are read one by one. For more, a backend lists the queue's keys.
+const SINGLE_READS_MAX: usize = 100;
+
+/// A job that has a key, and waits for a failed descendant.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WaitingParent {
+    pub queue: QueueName,
+    pub id: String,
+    pub key: String,
+}
 
 /// The keys to look for in one queue, the jobs found so far, and the budget that is used up.
 #[derive(Debug, Default)]
@@ -20,8 +28,10 @@ pub struct TwinSearch {
     missing: HashSet<String>,
     /// The ID of one unfinished job for each key.
     found: HashMap<String, String>,
-    /// The ID of the completed job that would lose a key to the retry.
-    completed_owners: HashMap<String, String>,
+    /// The IDs of the waiting parents that the retries let run, by key. They are not in `found`.
+    parents: HashMap<String, BTreeSet<String>>,
+    /// The ID of the finished job that would lose a key to the retry.
+    finished_owners: HashMap<String, String>,
     /// Why the server refuses to retry a job with this key.
     refusals: HashMap<String, String>,
     /// Why a key in `missing` may have an unfinished job all the same.
@@ -44,6 +54,9 @@ impl TwinSearch {
 
     /// Reports an unfinished job. Keys that are not being looked for are ignored.
     pub fn record(&mut self, key: &str, id: &str) {
+        if self.parents.get(key).is_some_and(|parents| parents.contains(id)) {
+            return;
+        }
         self.found.extend(self.missing.take(key).map(|key| (key, id.to_owned())));
     }
 
@@ -84,9 +97,11 @@ impl TwinSearch {
         self.may_read()
     }
 
-    fn consequence(&self, key: &str) -> Option<Consequence> {
+    /// Describes the twin of the job `id`, which has this key.
+    fn consequence(&self, key: &str, id: &str) -> Option<Consequence> {
+        let mut twins = self.found.get(key).into_iter().chain(self.parents.get(key).into_iter().flatten());
         let key = key.to_owned();
-        match self.found.get(&key) {
+        match twins.find(|twin| *twin != id) {
             Some(other) => Some(Consequence::RunsTwice { key, other_job: other.clone() }),
             None => self.gap.clone().map(|reason| Consequence::MayRunTwice { key, reason }),
         }
@@ -95,55 +110,106 @@ impl TwinSearch {
 
 /// The finished searches of one plan.
 #[derive(Default)]
-pub(crate) struct Twins(HashMap<QueueName, TwinSearch>);
+pub(crate) struct Twins {
+    searches: HashMap<QueueName, TwinSearch>,
+    /// The waiting parents of each job, by its queue and ID.
+    parents: HashMap<(QueueName, String), Vec<WaitingParent>>,
+}
 
 impl Twins {
     /// Adds what the search found out about a job's key to the job's links.
-    fn complete(&self, job: &Job, links: &mut JobLinks) {
-        let Some((search, key)) = self.0.get(&job.queue).zip(job.key.as_ref()) else { return };
+    fn check_key(&self, job: &Job, links: &mut JobLinks) {
+        let Some((search, key)) = self.searches.get(&job.queue).zip(job.key.as_ref()) else { return };
         // Someone else has retried the job, so it will be skipped as changed.
         if search.found.get(key) == Some(&job.id) {
             return;
         }
         links.unsupported.extend(search.refusals.get(key).map(|reason| (RETRY, reason.clone())));
         if !links.consequences.iter().any(Consequence::is_second_run) {
-            links.consequences.extend(search.consequence(key));
+            links.consequences.extend(search.consequence(key, &job.id));
         }
-        let owner = search.completed_owners.get(key).filter(|owner| **owner != job.id);
-        links
-            .consequences
-            .extend(owner.map(|owner| Consequence::EndsTtl { key: key.clone(), other_job: owner.clone() }));
+        if let Some(owner) = search.finished_owners.get(key).filter(|owner| **owner != job.id) {
+            links.consequences.push(Consequence::EndsTtl { key: key.clone(), other_job: owner.clone() });
+        }
+    }
+
+    /// Adds the twins of the parents that wait for a job to the job's links.
+    fn check_parents(&self, job: &Job, links: &mut JobLinks) {
+        for parent in self.parents.get(&(job.queue.clone(), job.id.clone())).into_iter().flatten() {
+            match self.searches[&parent.queue].consequence(&parent.key, &parent.id) {
+                Some(Consequence::RunsTwice { key, other_job }) => {
+                    links.consequences.push(Consequence::ParentRunsTwice { parent: parent.id.clone(), key, other_job });
+                }
+                unknown => links.consequences.extend(unknown),
+            }
+        }
     }
 }
 
 impl Guarded {
-    /// Searches each queue once for the twins of all its `jobs`, if the action is a retry.
+    /// Searches each queue once for the twins of all `jobs` and of the parents that wait for them, if the action is a retry.
     pub(crate) async fn twins(&self, action: JobAction, jobs: Vec<&Job>) -> Result<Twins> {
         let mut twins = Twins::default();
-        for job in jobs.into_iter().filter(|job| action == RETRY && job.key.is_some()) {
-            twins.0.entry(job.queue.clone()).or_default().missing.extend(job.key.clone());
+        if action != RETRY {
+            return Ok(twins);
         }
-        for (queue, search) in &mut twins.0 {
-            match self.find_twins(queue, search).await {
-                Err(error) if matches!(error.kind, ErrorKind::Forbidden | ErrorKind::TooLarge) => {
-                    search.mark_incomplete(error.message);
-                }
-                result => result?,
+        let mut failed = Vec::new();
+        for job in jobs {
+            if let Some(key) = &job.key {
+                twins.searches.entry(job.queue.clone()).or_default().missing.insert(key.clone());
             }
-            self.find_completed_owners(queue, search).await?;
+            if job.state == JobState::Failed {
+                failed.push(Job { queue: job.queue.clone(), id: job.id.clone(), ..Job::default() });
+            }
+        }
+        let parents = if failed.is_empty() { Vec::new() } else { self.waiting_parents(&failed).await? };
+        for (job, parents) in failed.into_iter().zip(parents) {
+            for parent in &parents {
+                let search = twins.searches.entry(parent.queue.clone()).or_default();
+                search.missing.insert(parent.key.clone());
+                search.parents.entry(parent.key.clone()).or_default().insert(parent.id.clone());
+            }
+            if !parents.is_empty() {
+                twins.parents.insert((job.queue, job.id), parents);
+            }
+        }
+        for (queue, search) in &mut twins.searches {
+            self.search_queue(queue, search).await?;
+            self.find_finished_owners(queue, search).await?;
         }
         Ok(twins)
     }
 
-    /// Only in Onceover's bunqueue queues does a retried job take its key back from a completed one.
-    async fn find_completed_owners(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<()> {
-        if self.system() != System::Onceover || queue.prefix.is_some() || search.missing.len() > OWNERS_MAX {
+    /// Searches for an unfinished job that has a free key, beside which a new job with that key would run.
+    pub(crate) async fn find_twin(&self, queue: &QueueName, key: &str) -> Result<Option<Consequence>> {
+        let mut search = TwinSearch { missing: HashSet::from([key.to_owned()]), ..TwinSearch::default() };
+        self.search_queue(queue, &mut search).await?;
+        Ok(search.consequence(key, ""))
+    }
+
+    async fn search_queue(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<()> {
+        match self.find_twins(queue, search).await {
+            Err(error) if matches!(error.kind, ErrorKind::Forbidden | ErrorKind::TooLarge) => {
+                search.mark_incomplete(error.message);
+                Ok(())
+            }
+            result => result,
+        }
+    }
+
+    /// Only in Onceover's bunqueue queues does a retried job take its key back from a finished one.
+    async fn find_finished_owners(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<()> {
+        if self.system() != System::Onceover || queue.prefix.is_some() || search.missing.is_empty() {
             return Ok(());
         }
-        for key in &search.missing {
-            let owner = self.key(&queue.name, key).await?.and_then(|held| held.owner);
-            let completed = owner.filter(|owner| owner.state == JobState::Completed);
-            search.completed_owners.extend(completed.map(|owner| (key.clone(), owner.id)));
+        let keys: Vec<Key> = search.missing.iter().map(|key| Key::new(queue.clone(), key, None, 0)).collect();
+        let batch_size = if keys.len() > SINGLE_READS_MAX { keys.len() } else { 1 };
+        for batch in keys.chunks(batch_size) {
+            for held in self.refresh_keys(batch).await?.into_iter().flatten() {
+                if let Some(owner) = held.owner.filter(|owner| !owner.state.is_unfinished()) {
+                    search.finished_owners.insert(held.key, owner.id);
+                }
+            }
         }
         Ok(())
     }
@@ -151,7 +217,10 @@ impl Guarded {
     /// Reads the links of jobs, and adds their twins.
     pub(crate) async fn links_with(&self, twins: &Twins, action: JobAction, jobs: &[Job]) -> Result<Vec<JobLinks>> {
         let mut links = if jobs.is_empty() { Vec::new() } else { self.job_links(jobs, &[action]).await? };
-        jobs.iter().zip(&mut links).for_each(|(job, links)| twins.complete(job, links));
+        for (job, links) in jobs.iter().zip(&mut links) {
+            twins.check_key(job, links);
+            twins.check_parents(job, links);
+        }
         Ok(links)
     }
 }

@@ -1,5 +1,6 @@
 //! Caches values read from a server, so that refreshing a list does not fetch them again.
 
+use crate::event_cache::EventCache;
 use crate::flavor::Flavor;
 use crate::keyspace::Keyspace;
 use crate::replica::Role;
@@ -19,6 +20,7 @@ pub const MUTABLE_MAX_AGE: Duration = Duration::from_secs(60);
 pub struct Cache {
     entries: HashMap<(String, &'static str), Entry>,
     bytes: usize,
+    pub events: EventCache,
     /// The flavor of each queue that has been detected.
     pub flavors: HashMap<Keyspace, Flavor>,
     /// When each BullMQ queue was last detected.

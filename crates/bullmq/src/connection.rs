@@ -8,7 +8,8 @@ use crate::pin::Pin;
 use crate::redirect;
 use crate::socket::Socket;
 use crate::topology::Topology;
-use crate::value::{list, text};
+use crate::value::{list, text, wire_size};
+use onceover_backend::budget::record_received;
 use onceover_backend::{BoxFuture, Error, ErrorKind};
 use parking_lot::{Mutex, MutexGuard};
 use redis::{Cmd, ConnectionLike, Pipeline, RedisResult, Value, cmd};
@@ -217,7 +218,9 @@ impl Connection {
         Box::pin(async move {
             let mut commands = commands.clone();
             commands.ignore_errors();
-            self.with_socket(retry, move |socket| commands.query(socket)).await
+            let responses: Vec<Value> = self.with_socket(retry, move |socket| commands.query(socket)).await?;
+            record_received(responses.iter().map(wire_size).sum());
+            Ok(responses)
         })
     }
 

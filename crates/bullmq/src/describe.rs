@@ -9,7 +9,8 @@ use crate::owners::{BATCH_SIZE, KeyRef, key_batches, read};
 use crate::value::{list, text};
 use crate::waiting::WaitingJobs;
 pub use onceover_backend::scripted::schedule;
-use onceover_backend::{Add, Content, Decision, Error, Key};
+use onceover_backend::trace::{AddOptions, AddTrace, Feature, Library};
+use onceover_backend::{Add, Content, Decision, Error, Key, System, job_options};
 use redis::{Pipeline, cmd};
 use std::collections::{BTreeSet, HashMap};
 
@@ -41,6 +42,7 @@ pub struct NewJob {
     data: Option<Content>,
     key: Option<String>,
     ttl_ms: Option<i64>,
+    has_ignored_key: bool,
 }
 
 impl Describer {
@@ -116,6 +118,7 @@ impl Describer {
                 data: job.data.or(request.data),
                 client: Some(request.client).filter(|client| !client.is_empty()),
                 held_key: held.cloned(),
+                trace: if job.has_ignored_key { ignored_key_trace() } else { AddTrace::default() },
                 ..Add::new(keyspace.queue(), add.id.0 as i64, self.add_id(add), decision)
             });
         }
@@ -158,6 +161,15 @@ impl Describer {
     }
 }
 
+/// Describes an add from a version of BullMQ that does not have the `deduplication` option.
+fn ignored_key_trace() -> AddTrace {
+    AddTrace {
+        library: Some(Library { system: System::BullMq, newest_feature: Some(Feature::JobId) }),
+        options: Some(Box::new(AddOptions { unknown: vec!["deduplication".to_owned()], ..AddOptions::default() })),
+        ..AddTrace::default()
+    }
+}
+
 /// Reads the jobs that each queue's adds created, by ID. The fields of a removed job are empty.
 pub async fn read_new_jobs(
     conn: &Connection,
@@ -177,11 +189,14 @@ pub async fn read_new_jobs(
         for ((queue, id), mut record) in batch.iter().zip(records) {
             let options =
                 record.text("opts").and_then(|options| serde_json::from_str::<serde_json::Value>(options).ok());
+            let has_ignored_key = options.as_ref().is_some_and(job_options::has_ignored_key);
             let ttl_ms = options.and_then(|options| options["de"]["ttl"].as_f64()).map(|ttl| ttl as i64);
             let (name, data) = (record.take("name").map(label), record.take("data"));
             loaded += data.as_ref().map_or(0, |data| data.known_text().len());
-            found[*queue]
-                .insert((*id).clone(), NewJob { name, data, key: record.text("deid").map(str::to_owned), ttl_ms });
+            found[*queue].insert(
+                (*id).clone(),
+                NewJob { name, data, key: record.text("deid").map(str::to_owned), ttl_ms, has_ignored_key },
+            );
         }
     }
     Ok(found)

@@ -92,22 +92,20 @@ impl History {
         limit: usize,
     ) -> BoxFuture<'a, Result<(), Error>> {
         Box::pin(async move {
-            if self.is_finished(limit) {
-                return Ok(());
-            }
-            let is_small = match safe_count(conn, &keyspace.key("events"), PLAIN_PAGE, "the queue's events").await {
-                Err(error) if error.kind == ErrorKind::TooLarge => false,
-                count => count? == PLAIN_PAGE,
-            };
+            let mut is_small = None;
             while let Some(oldest) = self.oldest.filter(|_| !self.is_finished(limit)) {
-                if is_small {
-                    let entries = read_plain(conn, keyspace, oldest).await?;
-                    let at_end = entries.len() < PLAIN_PAGE;
-                    self.record(entries.into_iter().filter(|entry| entry.id < oldest), at_end);
-                } else {
-                    let page = events::before(conn, keyspace, Some(oldest)).await?;
-                    self.record(page.entries.into_iter().rev(), page.at_end);
+                let mut page = events::cached_before(conn, keyspace, oldest);
+                if page.is_none() && is_small.is_none() {
+                    is_small = Some(has_small_entries(conn, keyspace).await?);
                 }
+                if page.is_none() && is_small == Some(true) {
+                    page = Some(read_plain(conn, keyspace, oldest).await?);
+                }
+                let page = match page {
+                    Some(page) => page,
+                    None => events::before(conn, keyspace, Some(oldest)).await?,
+                };
+                self.record(page.entries.into_iter().rev(), page.at_end);
             }
             Ok(())
         })
@@ -270,13 +268,24 @@ pub fn is_scheduled(id: &str) -> bool {
     id.starts_with("repeat:")
 }
 
-/// Reads a page that starts with the entry `from`, newest first.
-async fn read_plain(conn: &Connection, keyspace: &Keyspace, (ms, sequence): (u64, u64)) -> Result<Vec<Entry>, Error> {
+/// Returns whether a page of the stream's entries, with all their fields, is within the byte budget.
+async fn has_small_entries(conn: &Connection, keyspace: &Keyspace) -> Result<bool, Error> {
+    match safe_count(conn, &keyspace.key("events"), PLAIN_PAGE, "the queue's events").await {
+        Err(error) if error.kind == ErrorKind::TooLarge => Ok(false),
+        count => Ok(count? == PLAIN_PAGE),
+    }
+}
+
+/// Reads the page before the entry `id` without a script, and caches it.
+async fn read_plain(conn: &Connection, keyspace: &Keyspace, id: (u64, u64)) -> Result<EventPage, Error> {
     let mut command = Pipeline::new();
-    command.cmd("XREVRANGE").arg(keyspace.key("events")).arg(format!("{ms}-{sequence}")).arg("-");
+    command.cmd("XREVRANGE").arg(keyspace.key("events")).arg(format!("{}-{}", id.0, id.1)).arg("-");
     command.arg("COUNT").arg(PLAIN_PAGE);
     let response = conn.query(&command).await?.pop().unwrap_or_default();
-    Ok(list(&response).iter().filter_map(events::parse_entry).collect())
+    let entries = list(&response).iter().rev().filter_map(events::parse_entry).filter(|entry| entry.id < id).collect();
+    let page = EventPage { entries, counter: None, at_end: list(&response).len() < PLAIN_PAGE };
+    conn.cache().events.record_before(keyspace, id, &page);
+    Ok(page)
 }
 
 #[cfg(test)]

@@ -6,13 +6,15 @@ use crate::keyspace::Keyspace;
 use crate::ranges::{run_script, run_scripts, safe_count};
 use crate::value::{list, number, size, text};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
-use onceover_backend::{Error, ErrorKind, LARGE_BYTES};
+use onceover_backend::{BoxFuture, Error, ErrorKind, LARGE_BYTES};
 use redis::{Pipeline, Value};
 use std::time::{Duration, Instant};
 
 const READ_EVENTS: &str = include_str!("scripts/read_events.lua");
 /// Maximum number of entries in a page.
 const PAGE_ENTRIES: usize = 200;
+/// Entries that are read to find out whether a cached stream has new ones.
+const PROBE_ENTRIES: usize = 4;
 /// Entries read per script call, which takes less than a millisecond.
 const SCRIPT_ENTRIES: usize = 100;
 /// Streams that share a round trip, and the entries read from each.
@@ -104,9 +106,48 @@ pub enum EventKind {
     Other,
 }
 
-/// Reads the entries before an ID, or the newest ones.
-pub async fn before(conn: &Connection, keyspace: &Keyspace, id: Option<(u64, u64)>) -> Result<EventPage, Error> {
-    read(conn, keyspace, id.map_or(Start::Newest, Start::Before), PAGE_ENTRIES).await
+/// Returns the entries before an ID, or the newest ones. Only the page of the newest ones has a counter. Entries that have been read
+/// before come from the cache, which a read of the newest ones brings up to date.
+pub fn before<'a>(
+    conn: &'a Connection,
+    keyspace: &'a Keyspace,
+    id: Option<(u64, u64)>,
+) -> BoxFuture<'a, Result<EventPage, Error>> {
+    Box::pin(async move {
+        let Some(id) = id else { return follow(conn, keyspace).await };
+        if let Some(page) = cached_before(conn, keyspace, id) {
+            return Ok(page);
+        }
+        let page = read(conn, keyspace, Start::Before(id), PAGE_ENTRIES).await?;
+        conn.cache().events.record_before(keyspace, id, &page);
+        Ok(page)
+    })
+}
+
+/// Returns the page before an ID if it has been read before.
+pub fn cached_before(conn: &Connection, keyspace: &Keyspace, id: (u64, u64)) -> Option<EventPage> {
+    conn.cache().events.before(keyspace, id, PAGE_ENTRIES)
+}
+
+/// Reads the entries that are newer than the cached ones, up to a page, and returns the newest page.
+async fn follow(conn: &Connection, keyspace: &Keyspace) -> Result<EventPage, Error> {
+    let is_cached = conn.cache().events.has(keyspace);
+    let mut page = read(conn, keyspace, Start::Newest, if is_cached { PROBE_ENTRIES } else { PAGE_ENTRIES }).await?;
+    let is_probe = is_cached && conn.cache().events.overlaps(keyspace, &page);
+    if is_cached && !is_probe && !page.at_end {
+        page = read(conn, keyspace, Start::Newest, PAGE_ENTRIES).await?;
+    }
+    conn.cache().events.record_newest(keyspace, &page);
+    if !is_cached || page.at_end {
+        return Ok(page);
+    }
+    let oldest = read(conn, keyspace, Start::After((0, 0)), 1).await?.entries.pop();
+    conn.cache().events.trim(keyspace, oldest.map_or((u64::MAX, 0), |entry| entry.id));
+    if is_probe && let Some(mut older) = cached_before(conn, keyspace, page.entries[0].id) {
+        older.entries.append(&mut page.entries);
+        return Ok(EventPage { counter: page.counter, ..older });
+    }
+    Ok(page)
 }
 
 pub async fn newest(conn: &Connection, keyspace: &Keyspace, limit: usize) -> Result<EventPage, Error> {

@@ -26,6 +26,7 @@ mod detail;
 mod discovery;
 mod duplicates;
 mod error;
+mod event_cache;
 mod event_scan;
 mod events;
 mod fields;
@@ -47,6 +48,7 @@ mod monitor;
 mod old_jobs;
 mod other_data;
 mod owners;
+mod parents;
 mod pin;
 mod probe;
 mod purge;
@@ -90,7 +92,7 @@ use onceover_backend::{
     Add, AddResult, AddTarget, AddsMode, Backend, BoxFuture, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
     Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobCopy, JobDetail, JobField, JobIdScope, JobLinks,
     JobsQuery, Key, KeyKind, LOCAL_ONLY, ListedJob, MinuteCount, NewJob, Outcome, Pages, Purge, Queue, QueueName,
-    QueuePolicy, QueueUpdate, Schedule, System, TwinSearch, Writer, async_trait,
+    QueuePolicy, QueueUpdate, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
 };
 use parking_lot::Mutex;
 use redis::cmd;
@@ -293,6 +295,10 @@ impl Backend for BullMq {
 
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
         links::read(&self.servers, jobs, actions).await
+    }
+
+    async fn waiting_parents(&self, jobs: &[Job]) -> Result<Vec<Vec<WaitingParent>>, Error> {
+        parents::waiting_with_keys(&self.servers, jobs).await
     }
 
     async fn find_twins(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<(), Error> {

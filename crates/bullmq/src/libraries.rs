@@ -52,18 +52,14 @@ impl Version {
     }
 
     pub fn has_reschedule(self) -> bool {
-        self.0 >= Some((6, 7, 0))
+        self.newest_feature() >= Some(Feature::Reschedule)
     }
 
     /// Returns `None` if the version is unknown.
     pub fn newest_feature(self) -> Option<Feature> {
-        Some(match self.0? {
-            _ if self.has_reschedule() => Feature::Reschedule,
-            version if version >= (5, 72, 0) => Feature::KeepLast,
-            version if version >= (5, 59, 0) => Feature::Replace,
-            version if version >= (5, 18, 0) => Feature::Key,
-            _ => Feature::JobId,
-        })
+        let (major, minor, _) = self.0?;
+        let newest_first = [Feature::Reschedule, Feature::KeepLast, Feature::Replace, Feature::Key, Feature::JobId];
+        newest_first.into_iter().find(|feature| (major, minor) >= feature.bullmq_version())
     }
 
     /// Returns why no job can be added to the queue.

@@ -7,6 +7,7 @@ use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::libraries::Version;
 use crate::owners::{BATCH_SIZE, parse_dedup};
+use crate::parents::{self, Parent, is_unfinished};
 use crate::servers::Servers;
 use crate::value::{list, number, text};
 use onceover_backend::{Consequence, Error, Job, JobAction, JobChange, JobLinks, JobState};
@@ -56,7 +57,7 @@ async fn read_batch(
     let mut commands = Pipeline::new();
     for job in jobs {
         // `rjk` names the job's schedule, and `gid` its group.
-        commands.cmd("HMGET").arg(keyspace.key(&job.id)).arg(&["parentKey", "rjk", "gid"]);
+        commands.cmd("HMGET").arg(keyspace.key(&job.id)).arg(&["parentKey", "rjk", "gid", "parent"]);
         commands.cmd("EXISTS").arg(keyspace.lock_key(&job.id));
         commands.cmd("EXISTS").arg(&CHILD_KEYS.map(|suffix| keyspace.key(&format!("{}:{suffix}", job.id))));
     }
@@ -64,9 +65,11 @@ async fn read_batch(
     let (mut links, mut follow_ups) = (Vec::with_capacity(jobs.len()), Pipeline::new());
     for (job, responses) in jobs.iter().zip(responses.chunks(3)) {
         let field = |index: usize| list(&responses[0]).get(index).and_then(text);
-        let (parent, schedule, has_children) = (field(0), field(1), number(&responses[2]) > Some(0));
+        let parent = Parent::parse(field(0), field(3));
+        let schedule = field(1);
+        let has_children = number(&responses[2]) > Some(0);
         if let Some(parent) = &parent {
-            follow_ups.cmd("SISMEMBER").arg(format!("{parent}:dependencies")).arg(keyspace.key(&job.id));
+            follow_ups.cmd("SISMEMBER").arg(format!("{}:dependencies", parent.hash)).arg(keyspace.key(&job.id));
         }
         if let Some(schedule) = &schedule {
             follow_ups.cmd("ZSCORE").arg(keyspace.key("repeat")).arg(schedule);
@@ -81,10 +84,10 @@ async fn read_batch(
         };
         links.push((found, parent, schedule));
     }
-    let parents: Vec<Option<String>> = links.iter().map(|(_, parent, _)| parent.clone()).collect();
+    let parents: Vec<Option<Parent>> = links.iter().map(|(_, parent, _)| parent.clone()).collect();
     let responses = if follow_ups.is_empty() { Vec::new() } else { conn.try_query(&follow_ups).await? };
     let mut responses = responses.into_iter();
-    let complete = |(job, (mut links, parent, schedule)): (&Job, (JobLinks, Option<String>, Option<String>))| {
+    let complete = |(job, (mut links, parent, schedule)): (&Job, (JobLinks, Option<Parent>, Option<String>))| {
         if parent.is_some() {
             // A user who may not read the parent cannot rule out that it waits.
             let is_member = responses.next().as_ref().and_then(number);
@@ -100,7 +103,7 @@ async fn read_batch(
     let is_retry = actions.contains(&JobAction::Change(JobChange::Retry));
     if is_retry {
         read_failed_children(conn, keyspace, jobs, &mut links).await?;
-        read_unfinished_parents(conn, jobs, &parents, &mut links).await?;
+        parents::read_retry_consequences(conn, keyspace, jobs, &parents, &mut links).await?;
     }
     if is_retry || actions.iter().any(|action| action.is_removal()) {
         read_key_consequences(conn, keyspace, jobs, &mut links).await?;
@@ -108,6 +111,9 @@ async fn read_batch(
     // The options can be large, and a list of the actions that a job allows does not need them.
     if actions == [JobAction::Replay] {
         read_add_options(conn, keyspace, jobs, &mut links).await?;
+    }
+    if actions == [JobAction::Change(JobChange::Promote)] {
+        read_replaceable(conn, keyspace, jobs, &mut links).await?;
     }
     Ok(links)
 }
@@ -130,30 +136,31 @@ async fn read_add_options(
     Ok(())
 }
 
-/// Finds the completed jobs whose parent has yet to finish. `parents` has each job's parent key.
-async fn read_unfinished_parents(
+/// Finds the delayed jobs that hold a key with `replace`.
+async fn read_replaceable(
     conn: &Connection,
+    keyspace: &Keyspace,
     jobs: &[Job],
-    parents: &[Option<String>],
     links: &mut [JobLinks],
 ) -> Result<(), Error> {
-    let completed = jobs.iter().zip(parents).zip(links).filter(|((job, _), _)| job.state == JobState::Completed);
-    let (mut commands, mut children) = (Pipeline::new(), Vec::new());
-    for (parent, links) in completed.filter_map(|((_, parent), links)| Some((parent.as_ref()?, links))) {
-        commands.cmd("HMGET").arg(parent).arg(&["timestamp", "finishedOn"]);
-        children.push(links);
+    let mut owners = Pipeline::new();
+    let mut hashes = Vec::new();
+    let mut keyed = Vec::new();
+    for (job, links) in jobs.iter().zip(links) {
+        let Some(key) = &job.key else { continue };
+        owners.cmd("MGET").arg(keyspace.dedup_key(key));
+        hashes.push(keyspace.key(&job.id));
+        keyed.push((job, links));
     }
-    let responses = if commands.is_empty() { Vec::new() } else { conn.try_query(&commands).await? };
-    for (links, parent) in children.into_iter().zip(responses) {
-        links.consequences.extend(is_unfinished(&parent).then_some(Consequence::WithdrawsResult));
+    let owners = query_if_any(conn, &owners).await?;
+    let records = fields::read(conn, &hashes, Selection { values: &["opts"], ..Selection::default() }).await?;
+    for (((job, links), owner), record) in keyed.into_iter().zip(owners).zip(records) {
+        let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
+        if options["de"]["replace"] == true && list(&owner).first().and_then(text).as_ref() == Some(&job.id) {
+            links.consequences.push(Consequence::EndsReplacing);
+        }
     }
     Ok(())
-}
-
-/// Interprets a job's `timestamp` and `finishedOn`.
-fn is_unfinished(times: &Value) -> bool {
-    let [exists, has_finished] = [0, 1].map(|index| list(times).get(index).and_then(text).is_some());
-    exists && !has_finished
 }
 
 async fn read_failed_children(

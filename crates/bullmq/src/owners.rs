@@ -2,6 +2,7 @@
 
 use crate::blockers;
 use crate::connection::Connection;
+use crate::duplicates::is_scheduled;
 use crate::fields::{self, Selection};
 use crate::keyspace::Keyspace;
 use crate::snapshot::{self, Lists, Snapshot, Target, Unlisted};
@@ -201,7 +202,12 @@ async fn read_options(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> 
         records => records?,
     };
     for (owner, record) in owners.into_iter().zip(records) {
-        owner.dedup = record.text("opts").and_then(|text| parse_dedup(&text.parse().ok()?));
+        let Some(options) = record.text("opts").and_then(|text| text.parse::<serde_json::Value>().ok()) else {
+            continue;
+        };
+        owner.dedup = parse_dedup(&options);
+        owner.holds_job_id =
+            owner.state != JobState::OtherJob && !options["jobId"].is_null() && !is_scheduled(&owner.id);
     }
     Ok(())
 }

@@ -71,7 +71,7 @@ impl<'a> Tracer<'a> {
                 add.key.as_deref().filter(|_| add.decision != Decision::ExistingJobId).and_then(|key| by_key.get(key));
             let [_, later] = self.split(&job, id);
             add.held_key.take_if(|_| later.iter().any(|(entry, _)| is_added(entry)));
-            add.trace.library = Some(Library { system: System::BullMq, newest_feature: None });
+            add.trace.library.get_or_insert(Library { system: System::BullMq, newest_feature: None });
             if add.is_created() {
                 add.trace.job = Some(Box::new(job_trace(later)));
                 add.trace.previous =

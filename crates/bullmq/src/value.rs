@@ -46,6 +46,12 @@ pub fn size(value: &Value) -> usize {
     }
 }
 
+/// Estimates the size of a response on the wire.
+pub fn wire_size(value: &Value) -> usize {
+    const FRAMING_BYTES: usize = 6;
+    FRAMING_BYTES + if let Value::Array(items) = value { items.iter().map(wire_size).sum() } else { size(value) }
+}
+
 /// Returns whether a response is neither nil nor an error.
 pub fn is_present(value: &Value) -> bool {
     !matches!(value, Value::Nil | Value::ServerError(_))

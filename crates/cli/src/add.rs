@@ -7,6 +7,7 @@ use onceover_actions::{adds, jobs};
 use onceover_args::client::ReplayOptions;
 use onceover_args::queue::QueueOptions;
 use onceover_backend::{Backend, Content, Error, ErrorKind, Guarded, NewJob};
+use onceover_explain::text::decision::predicted_sentences;
 use onceover_explain::text::visible;
 use onceover_terminal::{self as terminal, Prompt};
 use serde_json::json;
@@ -58,7 +59,10 @@ pub async fn replay(backend: &Guarded, args: ReplayOptions) -> Result<u8, Error>
     let shown = data.as_deref().map(Content::from);
     note(format!("Add for job {} in {} on {}", visible(&job.id), visible(&job.queue.to_string()), backend.title()));
     note(format!("{} {}", visible(&job.name), excerpt(shown.as_ref().unwrap_or(&job.data), PROMPT_BYTES_MAX)));
-    adds::loss_warnings(&plan.losses).for_each(|warning| terminal::warn(&warning));
+    note(predicted_sentences(&plan.prediction));
+    for warning in adds::replay_warnings(&plan) {
+        terminal::warn(&warning);
+    }
     if prompt.is_some_and(|prompt| !prompt.is_confirmed("Replay?")) {
         return Ok(FAILURE);
     }

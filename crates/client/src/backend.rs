@@ -10,7 +10,7 @@ use onceover_backend::{
     Add, AddKey, AddResult, AddSource, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
     Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobCopy, JobDetail, JobField, JobIdScope, JobLinks,
     JobsQuery, Key, LOCAL_ONLY, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System,
-    TwinSearch, Writer, async_trait,
+    TwinSearch, WaitingParent, Writer, async_trait,
 };
 use std::sync::Arc;
 
@@ -180,6 +180,10 @@ impl Backend for BrokerBackend {
 
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
         self.client.job_links(jobs, actions).await
+    }
+
+    async fn waiting_parents(&self, jobs: &[Job]) -> Result<Vec<Vec<WaitingParent>>, Error> {
+        self.client.waiting_parents(jobs).await
     }
 
     async fn find_twins(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<(), Error> {

@@ -15,6 +15,7 @@ use hyper::body::Body;
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
 use hyper_util::rt::TokioIo;
+use onceover_backend::budget::record_received;
 use onceover_backend::budget::{BROKER_TIMEOUT, Backoff};
 use onceover_backend::{BoxFuture, Error, ErrorKind, format_bytes};
 use onceover_wire::frame::{FRAME_PAYLOAD_BYTES_MAX, FrameDecoder, NextFrame, write_frame};
@@ -364,7 +365,10 @@ pub(crate) async fn read_response(stream: &mut Stream, frames: &mut FrameDecoder
 async fn read_frame<T>(stream: &mut Stream, frames: &mut FrameDecoder, parse: impl Fn(&[u8]) -> T) -> io::Result<T> {
     loop {
         match frames.next_frame() {
-            NextFrame::Payload(response) => return Ok(parse(response)),
+            NextFrame::Payload(response) => {
+                record_received(response.len());
+                return Ok(parse(response));
+            }
             NextFrame::Oversize { .. } => return Err(io::ErrorKind::InvalidData.into()),
             NextFrame::Incomplete => {}
         }
@@ -403,6 +407,7 @@ async fn exchange_http(
     let body = body
         .map_err(|error| if error.is::<LengthLimitError>() { too_large(max_bytes) } else { io::Error::other(error) })?;
     let body = body.to_bytes();
+    record_received(body.len());
     let response = if is_packed { Ok(to_json_value(&body)) } else { parse_response(&body) };
     let response = response.ok().filter(|response| response["ok"].is_boolean());
     // The server is an older Onceover version, or not Onceover at all.

@@ -2,10 +2,12 @@
 
 use crate::{Client, ServerKind, parse, replay};
 use onceover_backend::budget::PageSize;
-use onceover_backend::{Consequence, Error, FAILED_NOT_EDITABLE, Job, JobAction, JobChange, JobLinks, JobState};
+use onceover_backend::{
+    Consequence, Error, FAILED_NOT_EDITABLE, Job, JobAction, JobChange, JobLinks, JobState, WaitingParent,
+};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -17,10 +19,13 @@ const PAGE_ROWS_MAX: u64 = 50;
 const CHEAP_REQUESTS: usize = 20;
 const SEARCH_MAX_AGE: Duration = Duration::from_secs(10);
 
+/// The IDs of the waiting parents that depend on each job.
+type Awaited = HashMap<String, Vec<String>>;
+
 /// Recent results that were expensive to read.
 #[derive(Default)]
 pub struct LinkCache {
-    awaited: Mutex<Option<(Arc<HashSet<String>>, Instant)>>,
+    awaited: Mutex<Option<(Arc<Awaited>, Instant)>>,
     /// The ID, version and links of the last job that was checked for a replay. Its record can be large.
     replay: Mutex<Option<(String, String, JobLinks)>>,
 }
@@ -30,7 +35,12 @@ impl Client {
         // Onceover's `Clean` keeps a completed job whose result a waiting parent needs.
         let keeps_results = actions == [JobAction::Clean] && self.kind() == ServerKind::Onceover;
         let can_be_awaited = |job: &Job| job.state != JobState::Completed || keeps_results;
-        let needs_search = actions.iter().any(|action| action.is_removal()) && jobs.iter().any(can_be_awaited);
+        // bunqueue's waiting parents wait again for a completed job that is retried.
+        let is_retry = actions.contains(&JobAction::Change(JobChange::Retry));
+        let can_withdraw =
+            |job: &Job| is_retry && job.state == JobState::Completed && self.kind() == ServerKind::Bunqueue;
+        let is_removal = actions.iter().any(|action| action.is_removal());
+        let needs_search = jobs.iter().any(|job| (is_removal && can_be_awaited(job)) || can_withdraw(job));
         let awaited = if needs_search { self.awaited_jobs().await? } else { Arc::default() };
         let mut links = Vec::with_capacity(jobs.len());
         for job in jobs {
@@ -39,17 +49,48 @@ impl Client {
             if job.state == JobState::Failed {
                 found.unsupported.push((JobAction::Edit, FAILED_NOT_EDITABLE.to_owned()));
             }
-            if actions.contains(&JobAction::Change(JobChange::Retry)) && !job.state.is_unfinished() {
+            if can_withdraw(job) && awaited.contains_key(&job.id) {
+                found.consequences.push(Consequence::WithdrawsResult);
+            }
+            if is_retry && !job.state.is_unfinished() {
                 self.check_dependencies(job, &mut found).await?;
             }
             found.consequences.extend(job.links.has_deferred_add.then_some(Consequence::DeletesDeferredAdd));
             found
                 .consequences
                 .extend((job.links.repeats && job.state.is_unfinished()).then_some(Consequence::EndsSeries));
-            let is_awaited = can_be_awaited(job) && awaited.contains(&job.id);
+            let is_awaited = can_be_awaited(job) && awaited.contains_key(&job.id);
             links.push(JobLinks { is_locked: job.state == JobState::Active, is_awaited, ..found });
         }
         Ok(links)
+    }
+
+    /// Implements [`Backend::waiting_parents`](onceover_backend::Backend::waiting_parents).
+    pub async fn waiting_parents(&self, jobs: &[Job]) -> Result<Vec<Vec<WaitingParent>>, Error> {
+        let awaited = self.awaited_jobs().await?;
+        let mut found = Vec::with_capacity(jobs.len());
+        for job in jobs {
+            let mut parents = Vec::new();
+            let mut seen = HashSet::new();
+            let mut pending: Vec<&String> = awaited.get(&job.id).into_iter().flatten().collect();
+            if !pending.is_empty() && self.detail(&job.id).await?.is_some_and(|detail| detail.may_fail) {
+                pending.clear();
+            }
+            while let Some(id) = pending.pop() {
+                if !seen.insert(id) {
+                    continue;
+                }
+                pending.extend(awaited.get(id).into_iter().flatten());
+                // bunqueue's lists leave out a key that has been released.
+                if let Some(row) = self.row(id).await?
+                    && let Some(key) = &row.job.key
+                {
+                    parents.push(WaitingParent { queue: row.job.queue.clone(), id: id.clone(), key: key.clone() });
+                }
+            }
+            found.push(parents);
+        }
+        Ok(found)
     }
 
     /// Records each failed dependency whose failure the job does not ignore.
@@ -97,22 +138,27 @@ impl Client {
     }
 
     /// Returns the IDs that the waiting parents in all queues depend on.
-    async fn awaited_jobs(&self) -> Result<Arc<HashSet<String>>, Error> {
+    async fn awaited_jobs(&self) -> Result<Arc<Awaited>, Error> {
         let slot = || self.links.awaited.lock();
         let cached = slot().clone().filter(|(_, read_at)| read_at.elapsed() < SEARCH_MAX_AGE);
         if let Some((awaited, _)) = cached {
             return Ok(awaited);
         }
         let (queues, state) = (self.queue_names(None).await?, JobState::WaitingChildren.as_str());
-        let (mut awaited, mut requests, mut parents_left) = (HashSet::new(), queues.len(), PARENTS_MAX);
+        let mut awaited = Awaited::new();
+        let mut requests = queues.len();
+        let mut parents_left = PARENTS_MAX;
         for queue in queues {
             let parents = self.job_counts(&queue.name).await?[state].as_u64().unwrap_or(0).min(parents_left);
             let (mut offset, mut size) = (0, PageSize::new(PAGE_ROWS_MAX));
             while offset < parents {
                 let request = |limit| json!({ "cmd": "GetJobs", "queue": queue.name, "state": state, "offset": offset, "limit": limit });
                 let page = self.connection.query_page(&mut size, request).await?;
-                let lists = page.response["jobs"].as_array().into_iter().flatten().map(|parent| &parent["dependsOn"]);
-                awaited.extend(lists.filter_map(Value::as_array).flatten().filter_map(parse::string));
+                for parent in page.response["jobs"].as_array().into_iter().flatten() {
+                    for child in parent["dependsOn"].as_array().into_iter().flatten().filter_map(parse::string) {
+                        awaited.entry(child).or_default().extend(parse::string(&parent["id"]));
+                    }
+                }
                 (offset, requests) = (offset + page.limit, requests + 1);
             }
             parents_left -= parents;

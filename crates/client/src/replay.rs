@@ -3,7 +3,7 @@
 use crate::Client;
 use crate::packed::PackedRecord;
 use crate::push::Push;
-use onceover_backend::{Dedup, Error, ErrorKind, Job, JobAction, JobLinks, Refusal};
+use onceover_backend::{Error, ErrorKind, Job, JobAction, JobLinks, Refusal};
 use onceover_engine::model::deduplication_rule::is_rule_key;
 use serde_json::{Value, json};
 
@@ -78,7 +78,7 @@ pub(crate) fn links(record: &Value) -> JobLinks {
         is_in_flow: !record["parentId"].is_null() || has_items("childrenIds") || has_items("dependsOn"),
         is_scheduled: !record["repeat"].is_null(),
         has_custom_id: !record["customId"].is_null(),
-        dedup: Dedup { replace: record["deduplicationReplace"] == true, ..Dedup::default() },
+        dedup: crate::parse::dedup(record),
         unsupported: unknown_delay.into_iter().collect(),
         ..JobLinks::default()
     }

@@ -122,6 +122,7 @@ pub struct Cache {
     clock: Option<(i64, Instant)>,
     /// When the poll in progress started.
     pub polling_since: Option<Instant>,
+    pub refreshes: crate::refresh_budget::RefreshBudget,
     pub first_read: FirstRead,
     outage: Option<Outage>,
     pub keys: BTreeMap<KeyName, CachedKey>,

@@ -134,7 +134,7 @@ impl Connection {
     pub fn handle<'a>(&'a self, request: Request, plan: Option<&'a str>) -> BoxFuture<'a, Result<Reply, ApiError>> {
         Box::pin(async move {
             let mut result = match request {
-                Request::QueueQuery(query) => return self.query_queues(query).await,
+                Request::QueueQuery(query) => return self.query_within_budget(query).await,
                 // Muting is no reason to read the server again.
                 Request::QueueAction(action @ (QueueAction::MuteAlert { .. } | QueueAction::MuteQueue { .. })) => {
                     self.change_queues(action, plan).await?
@@ -159,47 +159,51 @@ impl Connection {
         })
     }
 
-    async fn query_queues(&self, query: QueueQuery) -> Result<Reply, ApiError> {
-        self.finish_first_read().await;
-        Ok(match query {
-            QueueQuery::Overview => Reply::Overview(Box::new(self.overview())),
-            QueueQuery::Keys(query) => Reply::Keys(keys::page(self, &query).await?),
-            QueueQuery::Key { queue, key, job_id } => {
-                Reply::Key(Box::new(keys::open(self, &queue, &key, job_id == Some(true)).await?))
-            }
-            QueueQuery::KeyHistory(query) => crate::key_history::view(self, query).await?,
-            QueueQuery::KeyScenario(query) => crate::key_history::scenario(self, query).await?,
-            QueueQuery::Why { queue, key } => Reply::Why(why::search(self, queue.as_deref(), &key).await?),
-            QueueQuery::ReleasePreview { queue, key } => {
-                Reply::ReleasePreview(keys::open(self, &queue, &key, false).await?.release)
-            }
-            QueueQuery::KeysPreview { keys } => Reply::KeysPreview(ui::key_preview::preview(self, keys).await?),
-            QueueQuery::Adds(query) => {
-                self.recheck_late_for(&query).await;
-                Reply::Adds(adds::page(self, &query)?)
-            }
-            QueueQuery::Add { seq } => Reply::Add(Box::new(adds::open(self, seq).await?)),
-            QueueQuery::Jobs(query) => Reply::Jobs(jobs::page(self, &query).await?),
-            QueueQuery::Job { id } => Reply::Job(Box::new(job::open(self, &id).await?)),
-            QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
-            QueueQuery::JobsPreview { action: Action::Replay, jobs, add, data_text } => {
-                Reply::JobsPreview(replay::preview(self, jobs, add, data_text).await?)
-            }
-            QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs, .. } => {
-                Reply::JobsPreview(ui::purge::preview(self, action, jobs).await?)
-            }
-            QueueQuery::JobsPreview { action, jobs, .. } => {
-                Reply::JobsPreview(ui::jobs::preview(self, action, jobs).await?)
-            }
-            QueueQuery::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
-            QueueQuery::History(query) => Reply::History(Box::new(history::charts(self, query).await?)),
-            QueueQuery::Hotspots(query) => Reply::Hotspots(history::hotspots(self, query).await?),
-            QueueQuery::ReadAdd { text, origin } => Reply::AddRead(parse_command(&text, origin).into()),
-            QueueQuery::DryRun(add) => Reply::DryRun(Box::new(compose::dry_run(self, &add).await?)),
-            QueueQuery::CleanPreview(request) => Reply::CleanPreview(ui::queues::clean_preview(self, request).await?),
-            QueueQuery::Alerts => Reply::Alerts(Box::new(self.alerts())),
-            QueueQuery::Queues => Reply::Queues(queues::view(self)),
-            QueueQuery::Schedules(query) => Reply::Schedules(queues::schedules(self, query).await?),
+    pub(crate) fn query_queues(&self, query: QueueQuery) -> BoxFuture<'_, Result<Reply, ApiError>> {
+        Box::pin(async move {
+            self.finish_first_read().await;
+            Ok(match query {
+                QueueQuery::Overview => Reply::Overview(Box::new(self.overview())),
+                QueueQuery::Keys(query) => Reply::Keys(keys::page(self, &query).await?),
+                QueueQuery::Key { queue, key, job_id } => {
+                    Reply::Key(Box::new(keys::open(self, &queue, &key, job_id == Some(true)).await?))
+                }
+                QueueQuery::KeyHistory(query) => crate::key_history::view(self, query).await?,
+                QueueQuery::KeyScenario(query) => crate::key_history::scenario(self, query).await?,
+                QueueQuery::Why { queue, key } => Reply::Why(why::search(self, queue.as_deref(), &key).await?),
+                QueueQuery::ReleasePreview { queue, key } => {
+                    Reply::ReleasePreview(keys::open(self, &queue, &key, false).await?.release)
+                }
+                QueueQuery::KeysPreview { keys } => Reply::KeysPreview(ui::key_preview::preview(self, keys).await?),
+                QueueQuery::Adds(query) => {
+                    self.recheck_late_for(&query).await;
+                    Reply::Adds(adds::page(self, &query)?)
+                }
+                QueueQuery::Add { seq } => Reply::Add(Box::new(adds::open(self, seq).await?)),
+                QueueQuery::Jobs(query) => Reply::Jobs(jobs::page(self, &query).await?),
+                QueueQuery::Job { id } => Reply::Job(Box::new(job::open(self, &id).await?)),
+                QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
+                QueueQuery::JobsPreview { action: Action::Replay, jobs, add, data_text } => {
+                    Reply::JobsPreview(replay::preview(self, jobs, add, data_text).await?)
+                }
+                QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs, .. } => {
+                    Reply::JobsPreview(ui::purge::preview(self, action, jobs).await?)
+                }
+                QueueQuery::JobsPreview { action, jobs, .. } => {
+                    Reply::JobsPreview(ui::jobs::preview(self, action, jobs).await?)
+                }
+                QueueQuery::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
+                QueueQuery::History(query) => Reply::History(Box::new(history::charts(self, query).await?)),
+                QueueQuery::Hotspots(query) => Reply::Hotspots(history::hotspots(self, query).await?),
+                QueueQuery::ReadAdd { text, origin } => Reply::AddRead(parse_command(&text, origin).into()),
+                QueueQuery::DryRun(add) => Reply::DryRun(Box::new(compose::dry_run(self, &add).await?)),
+                QueueQuery::CleanPreview(request) => {
+                    Reply::CleanPreview(ui::queues::clean_preview(self, request).await?)
+                }
+                QueueQuery::Alerts => Reply::Alerts(Box::new(self.alerts())),
+                QueueQuery::Queues => Reply::Queues(queues::view(self)),
+                QueueQuery::Schedules(query) => Reply::Schedules(queues::schedules(self, query).await?),
+            })
         })
     }
 

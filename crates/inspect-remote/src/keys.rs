@@ -21,6 +21,7 @@ use onceover_explain::rows::key::{self, Field, KeyFacts, ParsedQuery};
 use onceover_explain::rows::key_warnings;
 use onceover_explain::rows::remote::{REPORTED_ALERTS, key_facts};
 use onceover_explain::text::content::undecided_note;
+use onceover_explain::text::diagnosis::advise_on_payloads;
 use onceover_explain::text::key::{holder, missing_owner};
 use onceover_explain::text::queue_health::{explain, label, owner_obstacle};
 use onceover_explain::text::words::{capitalize, plural};
@@ -107,8 +108,12 @@ pub async fn open(connection: &Connection, queue: &str, key: &str, is_job_id: bo
         return Err(key_not_found(key));
     };
     before.iter().for_each(|before| now.inherit(before));
-    let (name, diagnosis) = (key_name(&now), why::diagnosis(connection, &now).await?);
+    let name = key_name(&now);
     let last_adds = connection.adds_of(&name, KEY_ADDS_MAX).await?;
+    let mut diagnosis = why::diagnosis(connection, &now).await?;
+    if let Some(diagnosis) = &mut diagnosis {
+        advise_on_payloads(diagnosis, &Vec::from_iter(last_adds.iter().map(|(_, add)| add.clone())));
+    }
     let reused = connection.with_reused_job_id(last_adds.iter().map(|(seq, _)| *seq).collect()).await?;
     let mut cache = connection.cache();
     cache.insert_key(now.clone());

@@ -31,6 +31,7 @@ mod new_job;
 mod omissions;
 mod poller;
 mod queues;
+mod refresh_budget;
 mod replay;
 mod row_source;
 mod saved;

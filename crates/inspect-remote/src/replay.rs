@@ -1,6 +1,5 @@
 //! Previews and replays an add on a connection.
 
-use crate::compose::{Prediction, blocking_key, predict};
 use crate::connection::Connection;
 use crate::job::read;
 use onceover_actions::ui::failed_change;
@@ -9,14 +8,15 @@ use onceover_activity::Ending;
 use onceover_backend::{
     self as backend, Add, Backend, Capability, Decision, Job, JobAction, JobCopy, JobState, KeyKind, Plan, ReplaySource,
 };
-use onceover_engine::model::key::DecisionCode;
+use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_explain::api::request::{JobSelection, ReplayJob};
 use onceover_explain::api::result::{bad_request, done, refused};
 use onceover_explain::api::view::{
-    Action, ActionResult, ApiError, ApiErrorCode, Chip, JobCounts, JobsPreview, RefusalCode, ReplayPrediction,
+    Action, ActionResult, ApiError, ApiErrorCode, BlockingKey, JobCounts, JobsPreview, RefusalCode, ReplayPrediction,
 };
 use onceover_explain::query::plan_store::{PlanStore, Subject};
 use onceover_explain::rows::values::split_qualified_id;
+use onceover_explain::text::decision::{predicted_headline, predicted_reason, predicted_sentences};
 use onceover_explain::text::plan::joined;
 use onceover_explain::text::words::{chip, is_deduplicated};
 use parking_lot::Mutex;
@@ -85,7 +85,7 @@ pub async fn preview(
         None => source_of_job(connection, id).await?,
     };
     let plan = connection.backend.plan_replay(source, data).await?;
-    let (prediction, copy) = predict_replay(connection, &plan).await?;
+    let (prediction, copy) = describe_prediction(connection, &plan).await;
     let cache = connection.cache();
     Ok(JobsPreview {
         prediction: Some(prediction),
@@ -100,7 +100,7 @@ pub async fn preview(
             ReplaySource::Copy(copy) => vec![cache.job_row(&copy.job, &Value::Null)],
             ReplaySource::Add(_) => Vec::new(),
         },
-        note: joined(adds::loss_warnings(&plan.losses)),
+        note: joined(adds::replay_warnings(&plan)),
         plan: connection.replays.plans.insert(Subject::job(Action::Replay, id), 1, Previewed { plan, seq, copy }),
     })
 }
@@ -130,35 +130,41 @@ async fn source_of_job(connection: &Connection, id: &str) -> Result<ReplaySource
     }
 }
 
-async fn predict_replay(
+/// Also returns a copy of the job, if it blocks its own replay with its ID.
+async fn describe_prediction(
     connection: &Connection,
     plan: &backend::ReplayJob,
-) -> Result<(ReplayPrediction, Option<JobCopy>), ApiError> {
-    let (backend, queue) = (&connection.backend, plan.source.queue().to_string());
-    let (id, add) = backend.replay_options(&plan.source, plan.data.as_deref(), plan.replace).await?;
-    let prediction = predict(backend, &queue, id, &add).await?;
-    let why = prediction.why();
-    let Prediction { decision, headline, reason, held } = prediction;
-    if add.dedup.keep_last && held.iter().flat_map(|(key, _)| &key.owner).any(|owner| owner.state == JobState::Active) {
-        let why = "This add will be deferred until the job that holds the key finishes.".to_owned();
-        let deferred = ReplayPrediction { headline: why.clone(), why, chip: Some(Chip::Held), ..Default::default() };
-        return Ok((deferred, None));
-    }
-    let blocking_key = held.and_then(|(key, system)| blocking_key(connection.ids, &add, &key, system));
-    let mut holder = match id.filter(|_| decision == Some(DecisionCode::ExistingJobId)) {
-        Some(id) => backend.job_id(&queue, id).await?,
-        None => None,
+) -> (ReplayPrediction, Option<JobCopy>) {
+    let prediction = &plan.prediction;
+    let decision = prediction.decision;
+    let mut view = ReplayPrediction {
+        why: predicted_sentences(prediction),
+        headline: predicted_headline(prediction).to_owned(),
+        reason: predicted_reason(prediction),
+        is_duplicate: is_deduplicated(decision),
+        chip: Some(chip(decision)),
+        ..ReplayPrediction::default()
     };
-    let mut copy = None;
-    if let (ReplaySource::Job(job), Some(_)) = (&plan.source, &holder) {
-        // A job that is too large to copy could not be replayed after its removal, so that is not offered.
-        copy = backend.copy_job(job, add.dedup).await.ok();
-        holder = holder.filter(|_| copy.is_some());
+    let is_deferred = matches!(decision, DecisionCode::NextHeld | DecisionCode::NextUpdated);
+    let is_blocked = decision.outcome() != Outcome::Created && !is_deferred;
+    let Some(held) = prediction.held.as_ref().filter(|_| is_blocked) else { return (view, None) };
+    view.is_safe_to_unblock = held.is_safe_to_free();
+    if held.kind == KeyKind::Key {
+        view.blocking_key = Some(BlockingKey {
+            queue: connection.ids.queue(&held.queue).into_owned(),
+            key: held.key.clone(),
+            replaceable: held.owner.as_ref().filter(|_| prediction.can_replace).map(|owner| owner.id.clone()),
+        });
+        return (view, None);
     }
-    let blocking_job = holder.and_then(|held| Some(connection.ids.job(&held.queue, &held.owner?.id)));
-    let is_duplicate = decision.is_some_and(is_deduplicated);
-    let (headline, chip) = (headline.to_owned(), decision.map(chip));
-    Ok((ReplayPrediction { why, headline, reason, is_duplicate, chip, blocking_key, blocking_job }, copy))
+    let mut copy = None;
+    if let ReplaySource::Job(job) = &plan.source {
+        // A job that is too large to copy could not be replayed after its removal, so that is not offered.
+        let Ok(copied) = connection.backend.copy_job(job, prediction.add.dedup).await else { return (view, None) };
+        copy = Some(copied);
+    }
+    view.blocking_job = Some(connection.ids.job(&held.queue, &held.key));
+    (view, copy)
 }
 
 /// Applies the plan of a preview, or without one plans first. The request can have another payload.

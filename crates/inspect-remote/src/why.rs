@@ -1,7 +1,7 @@
 //! Handles the UI's questions about a key or job ID on a remote connection.
 
 use crate::connection::Connection;
-use onceover_actions::keys::removal_refusal;
+use onceover_actions::keys::{removal_refusal, second_block};
 use onceover_actions::why::server;
 use onceover_backend::{Backend, ErrorKind, JobState, Key, KeyKind, QueueName, Verdict};
 use onceover_explain::api::view::{ApiError, Diagnosis, WhySearch};
@@ -62,6 +62,7 @@ pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diag
         policy => policy.map(|policy| (policy.system, policy.doubts))?,
     };
     let cannot_remove = removal_refusal(&connection.backend, key).await?;
+    let second_block = second_block(&connection.backend, key).await?;
     // Lists do not read the job options that the advice depends on.
     let mut key = key.clone();
     if key.kind == KeyKind::JobId
@@ -77,6 +78,7 @@ pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diag
         server: None,
         discards_deferred: key.verdict() != Verdict::Held,
         cannot_remove: cannot_remove.as_deref(),
+        second_block: second_block.as_ref(),
         owner_queue: None,
     };
     let mut diagnosis = diagnose(key, context);

@@ -28,8 +28,7 @@ impl Inspector {
     pub(crate) async fn query_queues(&self, mut query: QueueQuery) -> Result<Reply, ApiError> {
         let Ok(server) = self.local_server() else { return self.query_part(Bunqueue, query).await };
         // People type these names, or keep them in links. Other requests have the ID from a row.
-        if let QueueQuery::Why { queue: Some(queue), .. }
-        | QueueQuery::Jobs(JobsQuery { queue: Some(queue), .. })
+        if let QueueQuery::Jobs(JobsQuery { queue: Some(queue), .. })
         | QueueQuery::History(HistoryQuery { queue: Some(queue), .. })
         | QueueQuery::Hotspots(HotspotsQuery { queue: Some(queue), .. }) = &mut query
         {
@@ -44,6 +43,7 @@ impl Inspector {
             QueueQuery::Queues => return Box::pin(self.all_queues()).await,
             QueueQuery::Adds(_) => return Box::pin(self.all_adds(query)).await,
             QueueQuery::Why { queue: None, key } => return Box::pin(self.search_all(key)).await,
+            QueueQuery::Why { queue: Some(queue), key } => return Box::pin(self.ask_namesakes(&queue, key)).await,
             QueueQuery::KeysPreview { keys } => return Box::pin(self.preview_keys(keys)).await,
             QueueQuery::JobsPreview { action, jobs, add: None, data_text } => {
                 return Box::pin(self.preview_jobs(action, jobs, data_text)).await;
@@ -51,8 +51,7 @@ impl Inspector {
             QueueQuery::Add { seq } | QueueQuery::JobsPreview { add: Some(seq), .. } => {
                 server.system_of_add(seq).await?
             }
-            QueueQuery::Why { queue: Some(ref queue), .. }
-            | QueueQuery::Jobs(JobsQuery { queue: Some(ref queue), .. })
+            QueueQuery::Jobs(JobsQuery { queue: Some(ref queue), .. })
             | QueueQuery::Key { ref queue, .. }
             | QueueQuery::KeyHistory(KeyHistoryQuery { ref queue, .. })
             | QueueQuery::KeyScenario(KeyHistoryQuery { ref queue, .. })
@@ -183,6 +182,19 @@ impl Inspector {
             connection.warn_if_stuck(rows).await?;
         }
         Ok(Reply::Adds(page))
+    }
+
+    /// Answers for each queue with this name, as `onceoverd why` does.
+    async fn ask_namesakes(&self, typed: &str, key: String) -> Result<Reply, ApiError> {
+        let mut searches = Vec::new();
+        for id in self.local_server()?.namesakes(typed).await?.all() {
+            let query = QueueQuery::Why { queue: Some(id.clone()), key: key.clone() };
+            let Reply::Why(search) = self.query_part(system_of(id), query).await? else {
+                return Err(unexpected_reply());
+            };
+            searches.push(search);
+        }
+        Ok(Reply::Why(combine::why_searches(searches, None)))
     }
 
     async fn search_all(&self, key: String) -> Result<Reply, ApiError> {

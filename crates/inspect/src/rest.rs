@@ -204,17 +204,15 @@ fn job_row(job: &JobRow) -> Value {
 /// Returns the answer of `onceoverd why --json`.
 pub fn why<'a>(server: &'a LocalServer, queue: &'a str, text: &'a str) -> BoxFuture<'a, Result<Value>> {
     Box::pin(async move {
-        let (broker, ids, mut answers) = (server.broker(), read_queues(server, Some(queue)).await?, Vec::new());
-        let name = bunqueue_name(queue).unwrap_or(queue).to_owned();
-        let listed = name.clone();
-        if ids.is_empty() || read_core(broker, move |core| core.engine.lists_queue(&listed)).await? {
-            answers.push(ask_broker(broker, name, text.to_owned()).await?);
-        }
+        let broker = server.broker();
         let databases = server.databases().await?;
-        for id in ids.keys() {
-            let connection = databases
-                .get(&system_of(id))
-                .ok_or_else(|| ApiError::new(ApiErrorCode::NotFound, "The queue no longer exists."))?;
+        let mut answers = Vec::new();
+        for id in server.namesakes(queue).await?.all() {
+            if system_of(id) == QueueSystem::Bunqueue || !databases.contains_key(&system_of(id)) {
+                answers.push(ask_broker(broker, id.clone(), text.to_owned()).await?);
+                continue;
+            }
+            let connection = &databases[&system_of(id)];
             let backend = connection.backend.labeled(system_of(id), TITLE);
             let mut known = connection.cached_rows(text);
             known.iter_mut().for_each(|row| row.queue = local_key::queue(&system_of(id).local_id(row.queue.id())));

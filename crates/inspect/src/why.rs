@@ -70,11 +70,23 @@ fn read(core: &CoreView<'_>, queue: &str, text: &str) -> Facts {
     let job = found.filter(|job| job.is_live());
     let finished = found.filter(|job| !job.is_live() && *job.spec.queue == *queue);
     let mut blockers = BlockerCache::default();
+    let key = core.engine.key(queue, text, core.now);
+    let owner = key.and_then(|entry| core.engine.job_by_generation(entry.owner));
+    let second_block = job.and_then(|job| {
+        core.engine
+            .key(&job.spec.queue, job.dedup_key.as_deref()?, core.now)
+            .filter(|entry| entry.owner != job.generation)
+    });
     let facts = Facts {
         rule: core.engine.rule_of(queue).map(|rule| (*rule).clone()),
-        key: core.engine.key(queue, text, core.now).map(|entry| local_key::key(core, entry, &mut blockers)),
+        key: key.map(|entry| local_key::key(core, entry, &mut blockers)),
         job_id: job.map(|job| local_key::job_id(core, job, &mut blockers)),
         cannot_remove: job.and_then(|job| removal_refusal(core, job)).map(|refusal| refusal.to_string()),
+        cannot_remove_owner: owner
+            .filter(|job| job.is_live())
+            .and_then(|job| removal_refusal(core, job))
+            .map(|refusal| refusal.to_string()),
+        second_block: second_block.map(|entry| local_key::key(core, entry, &mut blockers)),
         finished: finished.map(|job| backend_state(Some(job.state_name(core.now)))),
         ..Facts::new(local_key::queue(queue), text, System::Onceover)
     };

@@ -7,7 +7,7 @@ import { copyAsCode, replayMany } from '../lib/actions';
 import { supports } from '../lib/capabilities';
 import { ask } from '../lib/live.svelte';
 import { isBullMq } from '../lib/queueId';
-import { currentTarget, go, joinKey } from '../lib/route.svelte';
+import { go, joinKey, watchPlace } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { connectedSystem } from '../lib/system';
 import { toasts } from '../lib/toasts.svelte';
@@ -22,16 +22,17 @@ export async function uncut(row: AddRow): Promise<AddRow> {
 }
 
 async function showKey(row: AddRow): Promise<void> {
+  const isStillHere = watchPlace();
   const { queue, idText } = await uncut(row);
-  go('keys', { open: joinKey(queue, idText) });
+  if (isStillHere()) go('keys', { open: joinKey(queue, idText) });
 }
 
 /** Asks first, because a newer job may have reused the ID. */
 async function showJob({ seq }: AddRow): Promise<void> {
-  const target = currentTarget();
+  const isStillHere = watchPlace();
   try {
     const { row, isJobGone } = await ask({ type: 'add', seq });
-    if (target !== currentTarget()) return;
+    if (!isStillHere()) return;
     if (isJobGone || row.jobId === null) toasts.error('The job of this add no longer exists.');
     else go('jobs', { open: row.jobId });
   } catch (reason) {

@@ -47,4 +47,8 @@ blockingKey?: BlockingKey,
 /**
  * The job that already has the add's job ID.
  */
-blockingJob?: string, };
+blockingJob?: string, 
+/**
+ * Whether releasing `blockingKey` or removing `blockingJob` can neither repeat work nor lose any.
+ */
+isSafeToUnblock: boolean, };

@@ -22,9 +22,13 @@ state: string,
  */
 effect: string, 
 /**
- * Whether the next add creates a job afterward.
+ * Whether an add with the same key and job ID as the owner creates a job afterward.
  */
 unblocks: boolean, 
+/**
+ * Whether the change leads to unblocked adds without repeating or losing work.
+ */
+safe: boolean, 
 /**
  * A shell command that makes the change after asking for confirmation. It never contains a password.
  */

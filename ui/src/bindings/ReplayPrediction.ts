@@ -17,4 +17,8 @@ chip: Chip | null, blockingKey: BlockingKey | null,
 /**
  * The job that already has the add's job ID.
  */
-blockingJob?: string, };
+blockingJob?: string, 
+/**
+ * Whether releasing `blockingKey` or removing `blockingJob` can neither repeat work nor lose any.
+ */
+isSafeToUnblock: boolean, };

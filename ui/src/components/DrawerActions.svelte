@@ -10,10 +10,12 @@
     actions: RowAction<Row>[];
     /** Action IDs in order of preference. The first available one is the button. */
     prefer: string[];
+    /** False if the button can repeat or lose work. */
+    isHighlighted?: boolean;
     row: Row;
     can?: ActionStatus[] | undefined;
   }
-  let { testid, actions, prefer, row, can }: Props = $props();
+  let { testid, actions, prefer, isHighlighted = true, row, can }: Props = $props();
 
   const possible = $derived(available(actions, row, can));
   const primary = $derived(prefer.flatMap((id) => possible.find((action) => action.id === id) ?? [])[0]);
@@ -22,7 +24,8 @@
 <div class="actions" role="group" aria-label="Actions">
   {#if primary}
     <button
-      class="btn primary"
+      class="btn"
+      class:primary={isHighlighted}
       type="button"
       title={primary.key && `Shortcut: ${primary.key}`}
       data-testid="{testid}.{primary.id}"

@@ -57,7 +57,7 @@
   const isSeries = $derived(composer.times > 1 && supports('loadRuns', composer.draft.queue));
   const problem = $derived(Object.values(composer.problems)[0]);
   const title = $derived(!canSend ? 'Generate code to add a job' : isReplay ? 'Replay add' : 'Add job');
-  const { blockingKey, blockingJob } = $derived<Partial<Predicted>>(
+  const { blockingKey, blockingJob, isSafeToUnblock } = $derived<Partial<Predicted>>(
     (isReplay && !isSeries && !problem && composer.dry) || {},
   );
   /** What has to happen before the replay can create a job. */
@@ -215,13 +215,13 @@
       {@const replaceable = blockingKey?.replaceable}
       {#if wayOut}<ActionButton testid="composer.send" run={() => submit(true)}>Replay anyway</ActionButton>{/if}
       {#if replaceable}<button
-          class="btn"
+          class="btn primary"
           type="button"
           data-testid="replay.replace"
           onclick={() => askToReplace(replaceable)}>Replace the job…</button
         >{/if}
       <ActionButton
-        kind="primary"
+        kind={!wayOut || isSafeToUnblock ? 'primary' : undefined}
         bind:button={sendButton}
         testid={wayOut ? `replay.${wayOut}` : 'composer.send'}
         title="{verb} (Ctrl Enter)"

@@ -15,7 +15,7 @@
   import { shortId, visible } from '../lib/format';
   import { jobLinks } from '../lib/links';
   import { ask, followPulse, live } from '../lib/live.svelte';
-  import { plainId, splitKey } from '../lib/route.svelte';
+  import { plainId, route, splitKey } from '../lib/route.svelte';
   import { stateVerb } from '../lib/words';
   import AttentionCard from './AttentionCard.svelte';
   import { actionsFor, asking, keyName, type LoadedKey } from './keyActions.svelte';
@@ -75,13 +75,18 @@
   const closeDialog = () => (asking.what = null);
   $effect(() => closeDialog);
 
+  /** Each reload on a connection sends commands to its server. */
+  const REMOTE_RELOAD_S = 10;
+  let ticks = 0;
   // Alerts and diagnoses count seconds in their text, so they are reloaded while they are shown.
   const hasTimedText = $derived(alerts.length > 0 || diagnosis !== undefined);
   $effect(() => {
     if (!hasTimedText) return;
     void second();
     untrack(() => {
-      if (!live.paused && live.connected) void detail.load(fetchKey, false);
+      ticks += 1;
+      const isDue = !route.place.at || ticks % REMOTE_RELOAD_S === 0;
+      if (isDue && !live.paused && live.connected) void detail.load(fetchKey, false);
     });
   });
 
@@ -139,6 +144,7 @@
             : ['release']}
         {row}
         can={key.can}
+        isHighlighted={isJobId || row.attention.some(({ code }) => code === 'paused')}
       />
     {/snippet}
     <div class:past={detail.gone || !live.connected}>

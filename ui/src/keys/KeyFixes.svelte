@@ -31,9 +31,10 @@
     );
   }
 
-  /** A release can run a flow twice and a removal destroys data, so the safer fixes come first. */
+  /** The safe fix comes first. Of the others, a release can run a flow twice, and a removal destroys data. */
   const ORDER = ['retry-child', 'release', 'retry', 'remove'];
-  const fixes = $derived(ORDER.flatMap((action) => diagnosis.fixes.filter((fix) => fix.action === action)));
+  const rank = ({ safe, action }: Fix) => (safe ? 0 : ORDER.length) + ORDER.indexOf(action);
+  const fixes = $derived([...diagnosis.fixes].sort((first, second) => rank(first) - rank(second)));
 
   function refusalOf({ action }: Fix): string | null {
     if (action === 'release') return detail.release.allowed ? null : detail.release.reason;
@@ -52,8 +53,8 @@
           {#if live.canAct && !refusal}
             <button
               class="btn"
-              class:primary={at === 0 && fix.action !== 'remove'}
-              class:danger={fix.action === 'remove'}
+              class:primary={at === 0 && fix.safe}
+              class:danger={fix.action === 'remove' && !fix.safe}
               type="button"
               data-testid="keys.{TEST_IDS[fix.action]}"
               onclick={() => run?.(detail.row)}><Icon name={icon} size={16} />{label}</button

@@ -5,7 +5,7 @@ import { replayAdd } from '../composer/replay';
 import { previewJobChange } from '../jobs/jobChanges';
 import { copyText } from '../lib/actions';
 import { ask } from '../lib/live.svelte';
-import { go } from '../lib/route.svelte';
+import { go, watchPlace } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { resumeAction } from '../queues/queueActions.svelte';
@@ -21,7 +21,9 @@ function known(id: string, label?: string): Offer {
 
 /** Calls `use` with the number of the key's newest add whose payload was discarded. */
 async function withLost(row: KeyRow, use: (seq: number) => unknown) {
+  const isStillHere = watchPlace();
   const lost = await newestLost(row);
+  if (!isStillHere()) return;
   if (lost === null) toasts.error('The add with the discarded payload is no longer in the add log.');
   else use(lost);
 }
@@ -45,10 +47,12 @@ async function newestLost(row: KeyRow): Promise<number | null> {
 
 /** Asks about one of the live jobs with the key: one without the key where there is such a one. */
 async function removeTwin(row: KeyRow) {
+  const isStillHere = watchPlace();
   const exactly = exactlyThis(row);
   const query = { type: 'jobs', queue: null, state: null, filter: '', exactly, after: null, limit: 100 } as const;
   const live = ['waiting', 'prioritized', 'delayed', 'waiting-children'];
   const jobs = (await ask(query)).rows.filter((job) => live.includes(job.state));
+  if (!isStillHere()) return;
   const job = jobs.find((one) => !one.key?.held) ?? jobs[0];
   if (!job) return toasts.error('Cannot remove any of these jobs while they are active.');
   go('jobs', { key: idOf(row), open: job.id });

@@ -297,6 +297,12 @@ let together: Promise<unknown>[] | null = null;
 /** Requests that concern no broker or server. Every other request goes to its target, which refuses what it cannot do. */
 const UNTARGETED: ReadonlySet<Request['type']> = new Set(['places', 'playground', 'scenarios']);
 
+/** Requests that keep a connection's state current, or change it. */
+const NEVER_QUEUED: ReadonlySet<Request['type']> = new Set(['look', 'overview', 'allowChanges']);
+
+/** The queries that connections are working on. Repeats of one are merged into `next`, so that a slow server gets one at a time. */
+const inFlight = new Map<string, { response: Promise<unknown>; next?: Promise<unknown> }>();
+
 /**
  * Sends a request to `target` and learns its clock on the way. Without a target the request goes to the current connection, and
  * rejects if the UI switches meanwhile, so that one server's data never starts an action on another.
@@ -305,7 +311,20 @@ export function ask<R extends ReadRequest | PermissionRequest>(
   request: R,
   target?: Target,
 ): Promise<ReplyTo<R['type']>> {
-  return transmit(request, target);
+  const at = target ?? currentTarget();
+  if (at === LOCAL || UNTARGETED.has(request.type) || NEVER_QUEUED.has(request.type)) return transmit(request, target);
+  const id = JSON.stringify([at, target, request]);
+  const running = inFlight.get(id);
+  if (!running) {
+    const response = transmit(request, target).finally(() => inFlight.delete(id));
+    inFlight.set(id, { response });
+    return response;
+  }
+  running.next ??= Promise.allSettled([running.response]).then(() => {
+    if (target === undefined && at !== currentTarget()) throw new HostError('refused', SWITCHED);
+    return ask(request, target);
+  });
+  return running.next as Promise<ReplyTo<R['type']>>;
 }
 
 async function transmit<R extends Request>(request: R, target?: Target): Promise<ReplyTo<R['type']>> {

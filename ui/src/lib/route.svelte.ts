@@ -82,6 +82,13 @@ export function go(screen: Screen, params: Record<string, string> = {}): void {
   goAt(route.place.at ?? '', screen, params);
 }
 
+/** Returns a check that is true until the user navigates. Call it before a request whose response would navigate. */
+export function watchPlace(): () => boolean {
+  const current = () => untrack(() => formatPlace(route.place));
+  const before = current();
+  return () => current() === before;
+}
+
 /** Goes to a screen of a place elsewhere; an empty address is the own broker's. */
 export function goAt(at: string, screen: Screen, params: Record<string, string> = {}): void {
   set({ ...(at && { at }), screen, params }, true);

@@ -1,16 +1,18 @@
 // Opens the history of a key in the playground.
 import type { KeyHistoryQuery } from '../bindings/KeyHistoryQuery';
 import { ask } from '../lib/live.svelte';
-import { currentTarget, go } from '../lib/route.svelte';
+import { currentTarget, go, watchPlace } from '../lib/route.svelte';
 import { toasts } from '../lib/toasts.svelte';
 import { COMPARED_ID, COMPARED_KEY, play } from './play.svelte';
 
 export async function compareInPlayground(query: KeyHistoryQuery): Promise<void> {
   const target = currentTarget();
+  const isStillHere = watchPlace();
   const scenario = await ask({ type: 'keyScenario', ...query }).catch(
     (reason: Error) => void toasts.error(reason.message),
   );
-  if (!scenario || !(await play.act({ do: 'show', scenario }))) return;
+  if (!scenario || !isStillHere()) return;
+  if (!(await play.act({ do: 'show', scenario })) || !isStillHere()) return;
   sessionStorage.setItem(COMPARED_KEY, target);
   go('playground', { s: COMPARED_ID });
 }

@@ -4,8 +4,9 @@ import type { Request } from '../bindings/Request';
 import { Detail } from '../lib/detail.svelte';
 import { ask, live } from '../lib/live.svelte';
 import { Pager, type Page } from '../lib/pager.svelte';
-import { goAt, LOCAL } from '../lib/route.svelte';
+import { goAt, LOCAL, route } from '../lib/route.svelte';
 import { HostError } from '../platform';
+import { compareInPlayground } from '../playground/compare';
 import { FakeHost } from './fakeHost';
 import { overview } from './fixtures';
 
@@ -106,4 +107,38 @@ it('delivers rows only with the first overview, which decides what they allow', 
   const canAct = ask({ type: 'queues' }).then(() => live.canAct);
   await vi.advanceTimersByTimeAsync(100);
   expect(await canAct).toBe(true);
+});
+
+it('sends a connection one copy of a query at a time', async () => {
+  const host = new FakeHost({ queues: () => ({ revision: 1, now: 0, rows: [] }) });
+  const rpc = host.rpc.bind(host);
+  let sent = 0;
+  host.rpc = (request) => {
+    if (request.type !== 'queues') return rpc(request);
+    sent += 1;
+    return new Promise((resolve) => setTimeout(() => resolve(rpc(request)), 100));
+  };
+  onTestFinished(live.start());
+  await visit('redis://slow:6379');
+  const responses = Promise.all([1, 2, 3, 4].map(() => ask({ type: 'queues' })));
+  expect(sent).toBe(1);
+  await vi.advanceTimersByTimeAsync(250);
+  expect(await responses).toHaveLength(4);
+  expect(sent).toBe(2);
+});
+
+it('does not open the Playground after the user has left', async () => {
+  const host = new FakeHost({});
+  const rpc = host.rpc.bind(host);
+  const requested: string[] = [];
+  host.rpc = (request) => {
+    requested.push(request.type);
+    return request.type === 'keyScenario' ? new Promise((resolve) => setTimeout(resolve, 100, {})) : rpc(request);
+  };
+  goAt(LOCAL, 'keys');
+  const compared = compareInPlayground({ queue: 'mail', key: 'k', jobId: false, seq: null });
+  goAt(LOCAL, 'jobs');
+  await vi.advanceTimersByTimeAsync(100);
+  await compared;
+  expect([route.place.screen, requested]).toEqual(['jobs', ['keyScenario']]);
 });

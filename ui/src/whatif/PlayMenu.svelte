@@ -5,7 +5,7 @@
   import type { WhatIfQuery } from '../bindings/WhatIfQuery';
   import Icon from '../components/Icon.svelte';
   import { ask } from '../lib/live.svelte';
-  import { go } from '../lib/route.svelte';
+  import { go, watchPlace } from '../lib/route.svelte';
   import { toasts } from '../lib/toasts.svelte';
   import { play } from '../playground/play.svelte';
   import { underRule } from './rule';
@@ -23,10 +23,12 @@
 
   /** Plays the log's adds, or a scenario of ours under the same rule. */
   async function open(made?: Scenario) {
+    const isStillHere = watchPlace();
     try {
       const logged = await ask({ type: 'whatIfScenario', ...query });
       const scenario = made ? underRule(made, logged) : logged;
-      if (await play.act({ do: 'show', scenario })) go('playground', { s: scenario.id });
+      if (isStillHere() && (await play.act({ do: 'show', scenario })) && isStillHere())
+        go('playground', { s: scenario.id });
     } catch (reason) {
       toasts.error(reason instanceof Error ? reason.message : String(reason));
     }

@@ -47,6 +47,13 @@ pub async fn preview(source: &dyn RowSource, selection: KeySelection) -> Result<
 
     let more = has_more
         .then(|| format!("Too many keys match. This action applies to the first {}.", count(BULK_KEYS_MAX as u64)));
+    let with_ids = keys.iter().filter(|key| key.has_blocking_job_id()).count() as u64;
+    let id_note = (with_ids > 0).then(|| {
+        format!(
+            "For {}, the job also has a custom job ID. An add that repeats that ID is still dropped.",
+            plural(with_ids, "key")
+        )
+    });
     let sample = source.key_rows(&keys[..keys.len().min(SAMPLE_ROWS)]).await?;
     let Snapshot { revision, now } = source.snapshot();
     Ok(KeysPreview {
@@ -56,7 +63,7 @@ pub async fn preview(source: &dyn RowSource, selection: KeySelection) -> Result<
         groups: groups(&keys),
         active: keys.iter().filter(|key| owner_state(key) == view::JobState::Active).count() as u64,
         sample,
-        note: joined([more, deferred_note, missing].into_iter().flatten()),
+        note: joined([more, deferred_note, id_note, missing].into_iter().flatten()),
         outlook: source.forecast(&keys),
         undoable: keys.iter().all(|key| can_restore(source.backend(), key)),
         keys: refs,

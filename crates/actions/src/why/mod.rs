@@ -10,10 +10,10 @@ pub use server::ask;
 
 use crate::redis_name;
 use crate::why::recent::RecentAdds;
-use onceover_backend::{Add, Decision, JobState, Key, Queue, QueueName, System};
+use onceover_backend::{Add, Decision, JobState, Key, KeyKind, Queue, QueueName, System};
 use onceover_explain::api::view::{BlockKind, Diagnosis, Why, WhySearch};
 use onceover_explain::text::decision::late_summary;
-use onceover_explain::text::diagnosis::{Context, add_doubts, collision, diagnose, unused};
+use onceover_explain::text::diagnosis::{Context, add_doubts, advise_on_payloads, collision, diagnose, unused};
 use onceover_explain::text::queue_health::is_owner_ready;
 use onceover_explain::text::rule::{self, DeduplicationRule};
 use onceover_explain::text::words::{code, count, plural};
@@ -43,6 +43,10 @@ pub struct Facts {
     pub colliding_job: Option<Key>,
     /// Why the job that holds the job ID cannot be removed.
     pub cannot_remove: Option<String>,
+    /// Why the key's owner cannot be removed, if it has a custom ID.
+    pub cannot_remove_owner: Option<String>,
+    /// The key of the job that holds the job ID, if another job holds that key.
+    pub second_block: Option<Key>,
     /// The state of a finished job in this queue that has the text as its ID, but no longer blocks adds.
     pub finished: Option<JobState>,
     /// The state of [`Facts::queue_of_ready_owner`].
@@ -66,6 +70,8 @@ impl Facts {
             job_id: None,
             colliding_job: None,
             cannot_remove: None,
+            cannot_remove_owner: None,
+            second_block: None,
             finished: None,
             owner_queue: None,
             doubts: Vec::new(),
@@ -86,12 +92,17 @@ impl Facts {
             server,
             discards_deferred: false,
             cannot_remove: self.cannot_remove.as_deref(),
+            second_block: self.second_block.as_ref(),
             owner_queue: self.owner_queue.as_ref(),
         };
         let mut held: Vec<&Key> = self.key.iter().chain(&self.job_id).collect();
         held.sort_by_key(|key| (!key.is_stuck(), !key.blocks_adds(), key.lasting_block().is_none()));
         let collision = self.colliding_job.as_ref().map(|job| collision(&self.text, job, context));
-        let mut diagnoses = collision.into_iter().chain(held.into_iter().map(|key| diagnose(key, context)));
+        let describe = |key: &Key| match key.kind {
+            KeyKind::Key => diagnose(key, Context { cannot_remove: self.cannot_remove_owner.as_deref(), ..context }),
+            KeyKind::JobId => diagnose(key, context),
+        };
+        let mut diagnoses = collision.into_iter().chain(held.into_iter().map(describe));
         let mut diagnosis = diagnoses.next().unwrap_or_else(|| unused(&self.text, context));
         let mut also = diagnoses.next();
         if let Some(caveat) = id_caveat.filter(|_| diagnosis.kind.is_none()) {
@@ -126,6 +137,7 @@ impl Facts {
             diagnosis.explanation += &format!(" {note}");
         }
         also.iter_mut().chain([&mut diagnosis]).for_each(|diagnosis| add_doubts(diagnosis, &self.doubts));
+        advise_on_payloads(&mut diagnosis, self.recent.rows.as_deref().unwrap_or_default());
         let why = Why {
             prefix: self.queue.prefix,
             queue: self.queue.name,

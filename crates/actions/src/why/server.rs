@@ -1,6 +1,6 @@
 //! Gathers the facts for an answer from a backend.
 
-use crate::keys::removal_refusal;
+use crate::keys::{removal_refusal, second_block};
 use crate::why::recent::{RecentAdds, is_relevant};
 use crate::why::{Answer, EMPTY_TEXT, Facts, is_held_in, search_result};
 use crate::{queue_name, redis_name};
@@ -100,12 +100,14 @@ async fn read(backend: &dyn Backend, queue: &str, text: &str, known: &[Key]) -> 
     }
     let shares_names = key.is_none() && matches!(system, System::BullMq | System::Bull);
     let colliding_job = if shares_names { backend.job_id(&name, &format!("de:{text}")).await? } else { None };
-    let cannot_remove = match &job_id {
-        Some(id) => removal_refusal(backend, id).await?,
-        None => None,
-    };
-    let mut facts =
-        Facts { rule, key, job_id, colliding_job, cannot_remove, doubts, ..Facts::new(queue, text, system) };
+    let mut facts = Facts { rule, key, job_id, colliding_job, doubts, ..Facts::new(queue, text, system) };
+    if let Some(id) = &facts.job_id {
+        facts.cannot_remove = removal_refusal(backend, id).await?;
+        facts.second_block = second_block(backend, id).await?;
+    }
+    if let Some(key) = &facts.key {
+        facts.cannot_remove_owner = removal_refusal(backend, key).await?;
+    }
     if let Some(queue) = facts.queue_of_ready_owner() {
         // The prediction does not depend on the queue's state, so a failed read only shortens the explanation.
         facts.owner_queue = backend.queue(&queue.to_string()).await.ok();

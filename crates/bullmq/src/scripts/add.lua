@@ -63,7 +63,7 @@ local function deduplicate()
     redis.call('HSET', KEYS[13], 'delay', delay)
     delay_job(owner, now + delay)
   end
-  return ttl > 0 and extend and 'extended' or 'existing.key'
+  return ttl > 0 and extend and not keep_last and 'extended' or 'existing.key'
 end
 
 if ARGV[9] ~= '' and (redis.call('GET', KEYS[2]) or '') ~= owner then return {'again', ''} end

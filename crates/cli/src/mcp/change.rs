@@ -10,6 +10,7 @@ use onceover_actions::keys::{self, DeferredAdd};
 use onceover_activity::{Change, Verb};
 use onceover_backend::{Content, Job, JobChange, Selection};
 use onceover_connect::{NamedQueue, ServerUrl};
+use onceover_explain::text::decision::predicted_sentences;
 use onceover_explain::text::visible;
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::model::JsonObject;
@@ -122,23 +123,34 @@ async fn release(address: &ServerUrl, named: NamedQueue, args: &ReleaseArgs) -> 
     if let Some(response) = args.guard.intercept_release(&summary, &target, &mut key) {
         return response;
     }
+    let mut warnings = Vec::new();
+    if !key.is_safe_to_free() || key.has_blocking_job_id() {
+        warnings.push(keys::preview(&key, DeferredAdd::Keep));
+    }
     let plan = keys::plan_release(&named.backend, &[key], DeferredAdd::Keep);
     keys::release(&named.backend, plan).await.into_result("key").map_err(error_message)?;
-    Ok("Released.".to_owned())
+    Ok(with_warnings("Released.", &warnings))
 }
 
 async fn replay(named: NamedQueue, args: &ReplayArgs) -> Response {
     let job = find(&named, &args.id, &args.guard).await?;
     let plan = adds::plan_replay(&named.backend, &job, args.data.as_deref()).await.map_err(error_message)?;
     let data = args.data.as_deref().map(Content::from);
-    let summary = summary("replayed", &job, data.as_ref().unwrap_or(&job.data));
+    let summary = format!(
+        "{}\n{}",
+        summary("replayed", &job, data.as_ref().unwrap_or(&job.data)),
+        predicted_sentences(&plan.prediction)
+    );
     // The warning for a deferred add does not say which one it is.
     let target = (version("replayed", &job), &args.data, format!("{:?}", plan.losses));
-    let warnings: Vec<String> = adds::loss_warnings(&plan.losses).collect();
+    let warnings = adds::replay_warnings(&plan);
     if let Some(response) = args.guard.intercept(&summary, &target, &warnings) {
         return response;
     }
-    Ok(adds::replay(&named.backend, plan).await.map_err(error_message)?.message)
+    // The message itself names what the add has deleted.
+    let twin = adds::twin_warning(&plan);
+    let report = adds::replay(&named.backend, plan).await.map_err(error_message)?;
+    Ok(with_warnings(&report.message, twin.as_slice()))
 }
 
 async fn change_job(named: NamedQueue, args: &ChangeArgs, change: JobChange, success: &str) -> Response {

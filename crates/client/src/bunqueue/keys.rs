@@ -140,7 +140,7 @@ fn held_key(owner: &Row, key: &str, now: i64) -> Option<Key> {
 }
 
 /// Describes `key` as held by a job at time `now`. The TTL counts from the job's creation, since extensions are not reported.
-fn key_of_job(Row { job, dedup, .. }: &Row, key: &str, now: i64) -> Key {
+fn key_of_job(Row { job, dedup, has_custom_id, .. }: &Row, key: &str, now: i64) -> Key {
     let expires_at = job.added_at.zip(dedup.ttl_ms).map(|(added_at, ttl)| added_at.saturating_add_unsigned(ttl));
     let owner = Owner {
         version: job.added_at.unwrap_or_default().to_string(),
@@ -148,6 +148,7 @@ fn key_of_job(Row { job, dedup, .. }: &Row, key: &str, now: i64) -> Key {
         runs_at: job.runs_at,
         started_at: job.started_at,
         dedup: Some(*dedup),
+        holds_job_id: *has_custom_id,
         ..Owner::new(job.id.clone(), job.state)
     };
     Key {

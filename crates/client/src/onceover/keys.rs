@@ -2,6 +2,7 @@
 
 use crate::{Client, DEPENDENCIES_MAX, parse, refresh_limit};
 use onceover_backend::budget::PageSize;
+use onceover_backend::scripted::is_uuid;
 use onceover_backend::{Blocker, Dedup, Duplicates, Error, JobState, Key, KeyKind, Owner, Page, Pages, async_trait};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, HashMap};
@@ -129,7 +130,16 @@ impl Cursor {
 
 /// Returns a key, or `None` if it is free.
 pub async fn find(client: &Client, queue: &str, key: &str) -> Result<Option<Key>, Error> {
-    Ok(Cursor::new(client, Some(queue), Some(key)).collect([(key, DEPENDENCIES_MAX)].into()).await?.pop())
+    let mut found = Cursor::new(client, Some(queue), Some(key)).collect([(key, DEPENDENCIES_MAX)].into()).await?.pop();
+    if let Some(owner) = found.as_mut().and_then(|key| key.owner.as_mut())
+        && owner.state.is_unfinished()
+        && !owner.holds_job_id
+        // The job can be too large to read, which must not prevent a release.
+        && let Ok(Some(row)) = client.row(&owner.id).await
+    {
+        owner.holds_job_id = row.has_custom_id;
+    }
+    Ok(found)
 }
 
 /// Reads keys and job IDs again, and returns them in the same order.
@@ -167,13 +177,17 @@ fn parse_key(row: &Value, now: i64) -> Option<Key> {
         keep_last: strategy == Some("keepLast"),
         is_inferred: strategy.is_none(),
     };
+    let id = row["jobId"].as_str()?;
+    let state = parse_state(&row["state"])?;
     let owner = Owner {
+        // Only the job's record shows whether a UUID is a custom ID.
+        holds_job_id: state.is_unfinished() && !is_uuid(id),
         version: row["registeredAt"].to_string(),
         added_at: parse::timestamp(&row["registeredAt"]),
         finished_at: parse::timestamp(&row["finishedAt"]),
         dedup: Some(dedup),
         blocked_by,
-        ..Owner::new(row["jobId"].as_str()?, parse_state(&row["state"])?)
+        ..Owner::new(id, state)
     };
     let ttl_ms = row["remainingMs"].as_i64().map(|remaining| remaining.max(0) as u64);
     // `now` may come from a later request, but the remaining time counts from the listing.

@@ -75,7 +75,9 @@ impl RuleClient {
             assign_rule_keys(rule, std::slice::from_mut(add));
             rule.apply_options(add);
         }
-        let dedup = Dedup { extend: add.spec.dedup.extend, replace: add.spec.dedup.replace, ..Dedup::default() };
+        let ttl_ms = add.spec.dedup.ttl.map(|ttl| ttl.0.unsigned_abs());
+        let dedup =
+            Dedup { ttl_ms, extend: add.spec.dedup.extend, replace: add.spec.dedup.replace, ..Dedup::default() };
         Ok(Some(AddKey { key: add.dedup_key.as_deref().map(str::to_owned), dedup, is_from_rule: rule.is_some() }))
     }
 

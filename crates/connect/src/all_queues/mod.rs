@@ -7,8 +7,7 @@ mod lists;
 use crate::detect::is_shared_port;
 use crate::{Protocol, ServerUrl, broker_address};
 use onceover_backend::{
-    AddsMode, Backend, BoxFuture, Capability, Error, ErrorKind, Guarded, Omission, QueueIdentity, QueueSystem, Result,
-    resolve_queue,
+    AddsMode, Backend, BoxFuture, Capability, Error, ErrorKind, Guarded, Namesakes, Omission, QueueSystem, Result,
 };
 use onceover_client::{BrokerBackend, Client, RedisSummary};
 use std::collections::BTreeMap;
@@ -70,41 +69,17 @@ impl AllQueues {
     /// Returns the queues that a read of `typed` covers, starting with bunqueue's. There is at least one.
     pub async fn for_read(&self, typed: &str) -> Result<Vec<NamedQueue>> {
         let mut queues = Vec::new();
-        for queue in self.ids(typed).await? {
-            queues.push(self.named(queue).await?);
+        for queue in self.namesakes(typed, false).await?.all() {
+            queues.push(self.named(queue.clone()).await?);
         }
         Ok(queues)
     }
 
     /// Returns the one queue that a change of `typed` applies to, and a note about its namesakes. A bunqueue queue keeps its name.
     pub async fn for_change(&self, typed: &str) -> Result<(NamedQueue, Option<String>)> {
-        let mut ids = self.ids(typed).await?;
-        if QueueSystem::split_typed(typed).0.is_none()
-            && !ids.iter().any(|id| id == typed)
-            && self.had_bunqueue_jobs(typed).await?
-        {
-            ids.insert(0, typed.to_owned());
-        }
-        let quoted = |ids: &[String]| ids.iter().map(|id| format!("`{id}`")).collect::<Vec<_>>().join(" or ");
-        let closest = resolve_queue(typed, ids.iter().map(|id| QueueIdentity::parse(id)));
-        let queue = match (&ids[..], &closest[..]) {
-            ([first, others @ ..], _) if others.is_empty() || first == typed => first.clone(),
-            (_, [queue]) => queue.local_id().into_owned(),
-            _ => {
-                return Err(Error::new(
-                    ErrorKind::InvalidInput,
-                    format!("More than one queue is named `{typed}`. Use {}.", quoted(&ids)),
-                ));
-            }
-        };
-        ids.retain(|id| *id != queue);
-        let library = if queue == typed { "bunqueue " } else { "" };
-        let note = (!ids.is_empty()).then(|| {
-            format!(
-                "This applies only to the {library}queue `{queue}`. For a BullMQ or Bull queue with that name, use {}.",
-                quoted(&ids)
-            )
-        });
+        let namesakes = self.namesakes(typed, true).await?;
+        let queue = namesakes.one()?;
+        let note = namesakes.note(&queue);
         Ok((self.named(queue).await?, note.or_else(|| self.hidden_note(Some(typed)))))
     }
 
@@ -132,11 +107,13 @@ impl AllQueues {
         self.url.protocol() == Protocol::Broker && self.redis.as_ref().is_some_and(|redis| redis.is_port_shared)
     }
 
-    async fn ids(&self, typed: &str) -> Result<Vec<String>> {
-        match QueueSystem::split_typed(typed) {
-            (Some(QueueSystem::Bunqueue), name) if self.client.is_some() => return Ok(vec![name.to_owned()]),
-            (None, _) if self.reaches_redis() => {}
-            _ => return Ok(vec![typed.to_owned()]),
+    /// With `is_change`, a bunqueue queue that is no longer listed still counts.
+    async fn namesakes(&self, typed: &str, is_change: bool) -> Result<Namesakes> {
+        if self.client.is_none() {
+            return Ok(Namesakes::exactly(typed));
+        }
+        if QueueSystem::split_typed(typed).0.is_some() || !self.reaches_redis() {
+            return Ok(Namesakes::new(typed, false, Vec::new()));
         }
         let mut ids = Vec::new();
         for id in self.redis_queues(Some(typed)) {
@@ -146,10 +123,9 @@ impl AllQueues {
                 found => ids.extend(found?.then(|| id.clone())),
             }
         }
-        if ids.is_empty() || self.main.has_queue(typed).await? {
-            ids.insert(0, typed.to_owned());
-        }
-        Ok(ids)
+        let has_bunqueue = !ids.is_empty()
+            && (self.main.has_queue(typed).await? || (is_change && self.had_bunqueue_jobs(typed).await?));
+        Ok(Namesakes::new(typed, has_bunqueue, ids))
     }
 
     /// Searches the add log. A broker soon stops listing an empty queue, and a repeated `remove --all` must not move on to a namesake.

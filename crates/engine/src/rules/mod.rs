@@ -8,7 +8,7 @@ mod clock_jump;
 pub(crate) mod clock_step;
 mod custom_id;
 mod dead_letter;
-mod dedup;
+pub(crate) mod dedup;
 mod deduplication_rule;
 mod deliver;
 mod delivered_lists;

@@ -10,7 +10,7 @@ use crate::model::job_state::JobState;
 use crate::model::key::{DedupPolicy, DedupWindow, FreedBy, TtlWindow};
 use crate::model::rule_set::OnDuplicate::{Create, Deduplicate, Extend, RejectAndExtend, Replace};
 use crate::model::rule_set::{ByOwnerState, RuleSet, Rules};
-use crate::rules::dedup::DedupDecision;
+use crate::rules::dedup::{self, DedupDecision, OwnerState};
 use crate::rules::keys::OwnerEnd;
 use crate::state::{Engine, EngineConfig};
 use crate::time::Timestamp;
@@ -84,6 +84,28 @@ impl RuleSet {
             RuleSet::Bunqueue => &BUNQUEUE,
             RuleSet::Conveyor => &CONVEYOR,
         }
+    }
+
+    /// Decides an add whose key is held by a job in `state`, which is `None` if the job was removed. `is_awaited` means that an unfinished
+    /// job depends on that owner.
+    pub fn decide(
+        self,
+        state: Option<JobState>,
+        policy: DedupPolicy,
+        is_awaited: bool,
+        now: Timestamp,
+    ) -> DedupDecision {
+        let owner = match state {
+            Some(JobState::Active) => OwnerState::Active,
+            Some(JobState::Completed | JobState::Failed) | None => OwnerState::Finished,
+            Some(_) => OwnerState::Pending,
+        };
+        let own = dedup::decide(Some(owner), policy, is_awaited, now);
+        // BullMQ does not check for dependents.
+        if own == DedupDecision::RejectDependents && self != RuleSet::BullMq {
+            return own;
+        }
+        self.rules().decide(state, policy, now).unwrap_or(own)
     }
 
     /// Returns the configuration of an engine that follows this rule set.

@@ -231,6 +231,7 @@ pub fn release(key: &Key, discard_deferred: bool) -> String {
             "Job {id} has no state and will never run. The next add with key {text} creates a new job immediately."
         ),
     };
+    let consequence = if key.has_blocking_job_id() { consequence + &job_id_remains(&owner.id) } else { consequence };
     match (key.has_deferred_add, discard_deferred) {
         (false, _) => consequence,
         (true, true) => format!("{consequence} The deferred add will be discarded."),
@@ -239,6 +240,11 @@ pub fn release(key: &Key, discard_deferred: bool) -> String {
             format!("{consequence} A deferred add remains, and becomes a job after the next job with this key.")
         }
     }
+}
+
+/// Follows the description of a release whose owner has a custom ID.
+pub fn job_id_remains(id: &str) -> String {
+    format!(" An add that also has the job ID {} is still dropped, because a release does not free that ID.", code(id))
 }
 
 /// Follows the description of a release whose owner has a deferred add.

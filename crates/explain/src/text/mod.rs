@@ -15,6 +15,7 @@ pub mod queue_health;
 pub mod rule;
 pub mod schedule;
 pub mod shell;
+mod versions;
 pub mod words;
 
 pub use words::{exact_duration, plural, visible};

@@ -1,8 +1,10 @@
 //! Dry runs: the engine's admission logic decides on an add without applying it. The result is explained as in the add
 //! log, with notes on invalid or ineffective options.
 
+use crate::query::local_key;
 use onceover_broker::CoreView;
 use onceover_engine::api::effects::AddRecord;
+use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::deduplication_rule::is_rule_key;
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_spec::{Add, JobSpec};
@@ -21,6 +23,7 @@ pub struct Simulation {
     /// A warning about the finished job that the new job would replace.
     replaces: Option<String>,
     blocking_key: Option<BlockingKey>,
+    is_safe_to_unblock: bool,
 }
 
 /// Decides on an add without changing any state. Runs on the core thread.
@@ -29,6 +32,9 @@ pub fn simulate(core: &CoreView<'_>, add: &Add) -> Simulation {
     let creates_job = record.decision.code.outcome() == Outcome::Created;
     let finished = add.custom_id.as_ref().filter(|_| creates_job).and_then(|id| core.engine.job_by_id(id));
     let blocking_key = blocking_key(core, add, &record);
+    let held = blocking_key.as_ref().and_then(|blocking| core.engine.key(&blocking.queue, &blocking.key, core.now));
+    let is_safe_to_unblock =
+        held.is_some_and(|entry| local_key::key(core, entry, &mut BlockerCache::default()).is_safe_to_free());
     let invalid_option = core.engine.invalid_option(core.now, add);
     Simulation {
         revision: core.revision,
@@ -36,6 +42,7 @@ pub fn simulate(core: &CoreView<'_>, add: &Add) -> Simulation {
         invalid_option,
         replaces: finished.map(replacement_note),
         blocking_key,
+        is_safe_to_unblock,
     }
 }
 
@@ -78,7 +85,7 @@ fn replacement_note(job: &Job) -> String {
 
 /// Formats the result. Runs off the core thread.
 pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
-    let Simulation { revision, record, invalid_option, replaces, blocking_key } = simulation;
+    let Simulation { revision, record, invalid_option, replaces, blocking_key, is_safe_to_unblock } = simulation;
     let decision = record.decision.code;
     let prediction = decision::prediction(record);
     let repeat = record.add.spec.rare.as_ref().and_then(|rare| rare.repeat.as_ref());
@@ -101,6 +108,7 @@ pub fn view(new: &NewAdd, simulation: &Simulation) -> DryRun {
         uncertain: None,
         replaces: replaced_owner(record),
         blocking_key: blocking_key.clone(),
+        is_safe_to_unblock: *is_safe_to_unblock,
         blocking_job: record
             .decision
             .job

@@ -5,7 +5,7 @@ use crate::jobs::allowed::refusal;
 use crate::query::local_key;
 use onceover_backend::{
     self as backend, Consequence, JobAction, JobChange, JobLinks, JobState, Outcome, QueueName, Result, Target,
-    TwinSearch,
+    TwinSearch, WaitingParent,
 };
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand, PlannedChange, PlannedJob};
@@ -14,6 +14,7 @@ use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_explain::api::view::Action;
 use onceover_explain::text::words::backend_state;
+use std::collections::HashSet;
 
 /// Returns the [`backend::Job::version`], which has everything that the engine needs to recognize the job.
 pub fn job_version(core: &CoreView<'_>, job: &Job) -> String {
@@ -54,6 +55,26 @@ pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
         failed_children: failed.chain(lost).collect(),
         ..JobLinks::default()
     }
+}
+
+/// Returns the ancestors that have a key and cannot run until the job `id` completes.
+pub fn waiting_parents(core: &CoreView<'_>, id: &str) -> Vec<WaitingParent> {
+    let mut parents = Vec::new();
+    let mut seen = HashSet::new();
+    let mut pending = Vec::from_iter(core.engine.job_by_id(&JobId::parse(id)));
+    while let Some(job) = pending.pop() {
+        for parent in core.engine.waiting_for(job).filter(|parent| seen.insert(parent.generation)) {
+            if let Some(key) = parent.dedup_key.as_deref() {
+                parents.push(WaitingParent {
+                    queue: local_key::queue(&parent.spec.queue),
+                    id: parent.id.to_string(),
+                    key: key.to_owned(),
+                });
+            }
+            pending.push(parent);
+        }
+    }
+    parents
 }
 
 /// A job that no longer exists has no links. The change then reports it as stale.

@@ -107,6 +107,17 @@ impl Backend for CoreBackend {
         jobs::read_links(&self.0, jobs, actions.to_vec()).await
     }
 
+    async fn waiting_parents(&self, jobs: &[Job]) -> Result<Vec<Vec<onceover_backend::WaitingParent>>> {
+        let mut found = Vec::with_capacity(jobs.len());
+        for batch in jobs.chunks(onceover_backend::budget::BATCH_SIZE) {
+            let ids: Vec<String> = batch.iter().map(|job| job.id.clone()).collect();
+            found.extend(
+                read(&self.0, move |core| Vec::from_iter(ids.iter().map(|id| jobs::waiting_parents(core, id)))).await?,
+            );
+        }
+        Ok(found)
+    }
+
     async fn find_twins(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<()> {
         *search = jobs::find_twins(&self.0, queue, std::mem::take(search)).await?;
         Ok(())

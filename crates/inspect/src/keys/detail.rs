@@ -60,6 +60,7 @@ fn diagnosis(core: &CoreView<'_>, key: &Key) -> Option<Diagnosis> {
         server: None,
         discards_deferred: false,
         cannot_remove: None,
+        second_block: None,
         owner_queue: None,
     };
     let mut diagnosis = needs_fix(key).then(|| diagnose(key, context))?;

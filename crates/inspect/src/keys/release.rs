@@ -11,7 +11,7 @@ use onceover_engine::model::key::KeyEntry;
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::view::{ApiError, ReleasePreview};
 use onceover_explain::changes::keys::{JOB_ID_NOT_RELEASABLE, key_not_found};
-use onceover_explain::text::key::{DEFERRED_ADD_REMAINS, release_effect};
+use onceover_explain::text::key::{DEFERRED_ADD_REMAINS, job_id_remains, release_effect};
 use onceover_explain::text::words::{code, short_id, state_view};
 
 /// Previews the release of a key or of an unfinished job's custom ID.
@@ -32,6 +32,8 @@ pub fn preview(core: &CoreView<'_>, inspector: &KeyInspector<'_>, entry: &KeyEnt
     let state = owner.map(|job| job.state_name(core.now));
     let worker = owner.and_then(|job| worker(core, inspector, job)).map(|worker| worker.name);
     let deferred = if owner.is_some_and(Job::has_deferred_add) { DEFERRED_ADD_REMAINS } else { "" };
+    let with_id = owner.filter(|job| job.is_live() && job.has_custom_id);
+    let id = with_id.map(|job| job_id_remains(&job.id.to_string())).unwrap_or_default();
     ReleasePreview {
         queue: inspector.queue(entry.queue).name.to_string(),
         key: entry.key.to_string(),
@@ -39,7 +41,7 @@ pub fn preview(core: &CoreView<'_>, inspector: &KeyInspector<'_>, entry: &KeyEnt
         seen_ttl: None,
         owner_state: state_view(state),
         generation: entry.owner.0,
-        text: describe_effect(entry, state, worker.as_deref(), core.now) + deferred,
+        text: describe_effect(entry, state, worker.as_deref(), core.now) + &id + deferred,
         risky: state == Some(JobState::Active),
         allowed: true,
         reason: None,

@@ -14,6 +14,7 @@ pub fn key(core: &CoreView<'_>, entry: &KeyEntry, cache: &mut BlockerCache) -> K
     let job = core.engine.job_by_generation(entry.owner);
     let owner = Owner {
         added_at: Some(record.registered_at.0),
+        holds_job_id: job.is_some_and(|job| job.is_live() && job.has_custom_id),
         runs_at: job.and_then(|job| runs_at(core, job)),
         started_at: job.and_then(|job| Some(job.started_at?.0)),
         finished_at: record.finished_at.map(|at| at.0),

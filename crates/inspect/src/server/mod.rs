@@ -6,7 +6,7 @@ pub(crate) mod redis_lists;
 mod sync;
 
 use crate::query::core_access::read_core;
-use onceover_backend::{BoxFuture, QueueIdentity, QueueSystem, resolve_queue};
+use onceover_backend::{BoxFuture, Namesakes, QueueSystem};
 use onceover_broker::BrokerHandle;
 use onceover_broker::observe::add_log::{AddEntry, AddSource};
 use onceover_engine::model::ids::JobId;
@@ -96,34 +96,28 @@ impl LocalServer {
             .ok_or_else(|| not_found(format!("Redis database {database} does not exist.")))
     }
 
-    /// Returns the local ID of the queue that a user means. That is the bunqueue queue, unless only BullMQ or Bull has the name.
+    /// Returns the queues that a typed name can mean.
+    ///
+    /// # Errors
+    /// The broker has stopped.
+    pub async fn namesakes(&self, typed: &str) -> Result<Namesakes, ApiError> {
+        let mut ids = Vec::new();
+        // If they cannot be read, the overview says so.
+        for (system, connection) in self.databases().await.unwrap_or_default() {
+            ids.extend(connection.cache().queues.keys().map(|queue| system.local_id(queue.id()).into_owned()));
+        }
+        let name = typed.to_owned();
+        let has_bunqueue =
+            !ids.is_empty() && read_core(self.broker(), move |core| core.engine.lists_queue(&name)).await?;
+        Ok(Namesakes::new(typed, has_bunqueue, ids))
+    }
+
+    /// Returns the local ID for a request that takes a single queue.
     ///
     /// # Errors
     /// Several BullMQ queues have the name, or the broker has stopped.
-    pub async fn resolve(&self, text: &str) -> Result<String, ApiError> {
-        let mut found = Vec::new();
-        if QueueSystem::split_local_id(text).0 == QueueSystem::Bunqueue {
-            // If they cannot be read, the overview says so.
-            for (system, connection) in self.databases().await.unwrap_or_default() {
-                let cache = connection.cache();
-                found.extend(
-                    resolve_queue(text, cache.queues.keys())
-                        .into_iter()
-                        .map(|name| QueueIdentity { system, name: name.clone() }),
-                );
-            }
-        }
-        let name = text.to_owned();
-        if found.is_empty() || read_core(self.broker(), move |core| core.engine.lists_queue(&name)).await? {
-            return Ok(text.to_owned());
-        }
-        match &resolve_queue(text, found)[..] {
-            [queue] => Ok(queue.local_id().into_owned()),
-            queues => {
-                let ids: Vec<String> = queues.iter().map(|queue| code(&queue.local_id())).collect();
-                Err(bad_request(&format!("More than one queue is named {}. Use {}.", code(text), ids.join(" or "))))
-            }
-        }
+    pub async fn resolve(&self, typed: &str) -> Result<String, ApiError> {
+        self.namesakes(typed).await?.one().map_err(|error| bad_request(&error.message))
     }
 
     /// Groups the UI's job IDs by where the jobs are stored. A bunqueue job keeps a custom ID that looks like that of a BullMQ job.

@@ -125,7 +125,9 @@ fn is_available(record: &KeyRecord, strategy: LaneStrategy) -> bool {
         LaneStrategy::Extend | LaneStrategy::Replace | LaneStrategy::ExtendReplace => Feature::Replace,
         LaneStrategy::KeepLast | LaneStrategy::KeepLastReplace => Feature::KeepLast,
     };
-    !record.library.lacks(feature) && RuleSet::from(record.library.system).missing_option(strategy).is_none()
+    let is_in_use = feature == Feature::Key && !record.query.job_id;
+    (is_in_use || !record.library.lacks(feature))
+        && RuleSet::from(record.library.system).missing_option(strategy).is_none()
 }
 
 /// Returns the other options that the library has, with the smallest changes first.

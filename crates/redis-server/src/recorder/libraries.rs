@@ -9,12 +9,11 @@ use onceover_lua::ScriptId;
 /// The libraries of further scripts are unknown.
 const SCRIPTS_MAX: usize = 10_000;
 /// Text that occurs only in a script that has the feature, newest first.
-const MARKERS: [(&str, Feature); 5] = [
+const MARKERS: [(&str, Feature); 4] = [
     ("['reschedule']", Feature::Reschedule),
     ("['keepLastIfActive']", Feature::KeepLast),
     ("['replace']", Feature::Replace),
     ("deduplicat", Feature::Key),
-    ("debounce", Feature::Key),
 ];
 
 #[derive(Default)]
@@ -33,11 +32,13 @@ impl Libraries {
 }
 
 fn identify(source: &str) -> Library {
-    let newest =
-        MARKERS.iter().find(|(marker, _)| source.contains(marker)).map_or(Feature::JobId, |(_, feature)| *feature);
     // Bull publishes its events, whereas BullMQ writes them to a stream.
-    Library {
-        system: if source.contains("XADD") { System::BullMq } else { System::Bull },
-        newest_feature: Some(newest),
-    }
+    let system = if source.contains("XADD") { System::BullMq } else { System::Bull };
+    let newest = match MARKERS.iter().find(|(marker, _)| source.contains(marker)) {
+        Some((_, feature)) => *feature,
+        // A BullMQ that has only `debounce` ignores `deduplication`, which is what advice would name.
+        None if system == System::Bull && source.contains("debounce") => Feature::Key,
+        None => Feature::JobId,
+    };
+    Library { system, newest_feature: Some(newest) }
 }

@@ -310,4 +310,7 @@ pub struct ReplayPrediction {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub blocking_job: Option<String>,
+    /// Whether releasing `blockingKey` or removing `blockingJob` can neither repeat work nor lose any.
+    #[serde(default)]
+    pub is_safe_to_unblock: bool,
 }

@@ -85,8 +85,11 @@ pub struct Fix {
     pub state: String,
     /// What the change does.
     pub effect: String,
-    /// Whether the next add creates a job afterward.
+    /// Whether an add with the same key and job ID as the owner creates a job afterward.
     pub unblocks: bool,
+    /// Whether the change leads to unblocked adds without repeating or losing work.
+    #[serde(default)]
+    pub safe: bool,
     /// A shell command that makes the change after asking for confirmation. It never contains a password.
     pub command: Option<String>,
 }

@@ -1,5 +1,7 @@
 //! Says which options would have changed a decision, and what they cost. Advice never asks for an option that the add already has,
-//! or that its library lacks.
+//! or that its library lacks. If the version of the library is unknown, it names the version that an option needs.
+
+use crate::text::versions;
 
 use onceover_backend::trace::{AddOptions, Expiry, Feature, KeyEnd, Library, PreviousJob, has_started};
 use onceover_backend::{Add, Decision, Dedup, JobState, System};
@@ -27,10 +29,20 @@ pub fn advice(add: &Add) -> Option<String> {
     if (is_pending && !add.is_payload_discarded) || may_have_been_deferred {
         return None;
     }
-    Some(match adviser.library.system {
+    let advice = match adviser.library.system {
         System::Onceover | System::Bunqueue => adviser.use_replace(is_pending),
         System::BullMq | System::Bull if is_pending => adviser.use_newest_payload(state),
         System::BullMq | System::Bull => adviser.run_again(state),
+    };
+    let separate = match (adviser.has_rule_key(), is_by_id) {
+        (true, _) => "If these are different tasks, compare more fields in the queue's rule.",
+        (false, true) => "If these are different tasks, give them different job IDs.",
+        (false, false) => "If these are different tasks, give them different keys.",
+    };
+    Some(match (add.is_payload_discarded, dedup.is_inferred) {
+        (true, _) => format!("{separate} {advice}"),
+        (false, true) => format!("{advice} {separate}"),
+        (false, false) => advice,
     })
 }
 
@@ -48,7 +60,22 @@ impl Adviser<'_> {
     }
 
     fn key_option(&self) -> &'static str {
-        if self.library.system == System::Bull { "debounce" } else { "deduplication" }
+        // A BullMQ that sent a key although it lacks `deduplication` has the older `debounce`.
+        if self.library.system == System::Bull || self.library.lacks(Feature::Key) {
+            "debounce"
+        } else {
+            "deduplication"
+        }
+    }
+
+    fn lacks_keys(&self) -> bool {
+        self.library.lacks(Feature::Key) && self.add.key.is_none()
+    }
+
+    /// Names the version that a feature needs, unless the library is known to have it.
+    fn needs(&self, feature: Feature) -> String {
+        let is_known = self.library.newest_feature.is_some() || (feature == Feature::Key && self.add.key.is_some());
+        if is_known { String::new() } else { versions::needs(self.library.system, feature) }
     }
 
     /// Returns the change that makes a deduplication option apply. A `jobId` must go, because it is checked first.
@@ -70,7 +97,9 @@ impl Adviser<'_> {
         let goal = if is_pending { "To run the newest payload" } else { RUN_AGAIN };
         let cost = match (self.dedup.keep_last, is_pending || self.has_rule_key()) {
             (true, _) => REPEATS,
-            (false, true) => "If the first job has already started, both jobs then run.",
+            (false, true) => {
+                "The earlier payload is then discarded. If the first job has already started, both jobs run."
+            }
             (false, false) => {
                 "Two jobs can then run at the same time, and the older one can overwrite the newer result. One worker with `concurrency: 1` prevents that. So does `keepLastIfActive`, but the official TypeScript and Python clients do not send it."
             }
@@ -83,13 +112,14 @@ impl Adviser<'_> {
             return LOAD_IN_HANDLER.to_owned();
         }
         let replace = self.enable("replace", self.dedup.replace);
-        let cost = "Each job then starts later, and can be replaced only during that delay.";
+        let effect = format!("The earlier payload is then discarded.{}", self.needs(Feature::Replace));
+        let cost = format!("Each job then starts later, and can be replaced only during that delay. {effect}");
         match (state, self.delay_ms) {
             (JobState::Delayed, 0) if !self.dedup.is_inferred => format!(
-                "To run the newest payload, {replace}. That works only while the job is delayed, as it is before a retry."
+                "To run the newest payload, {replace}. That works only while the job is delayed, as it is before a retry. {effect}"
             ),
             (JobState::Delayed, _) => format!(
-                "To run the newest payload, {replace}. Each add then restarts the delay, so constant adds keep postponing the job."
+                "To run the newest payload, {replace}. Each add then restarts the delay, so constant adds keep postponing the job. {effect}"
             ),
             (JobState::Waiting, 0) if self.dedup.replace && !self.is_by_id => {
                 format!("{LOAD_IN_HANDLER} Or set a `delay`. {cost}")
@@ -126,10 +156,13 @@ impl Adviser<'_> {
             Some(_) => "replace `ttl` with `keepLastIfActive: true`".to_owned(),
             None => self.enable("keepLastIfActive", dedup.keep_last),
         };
-        let version = if self.library.newest_feature.is_none() { " This needs BullMQ 5.72 or later." } else { "" };
+        let version = self.needs(Feature::KeepLast);
         let is_debounce = !self.is_by_id && dedup.replace && self.delay_ms > 0 && dedup.ttl_ms >= Some(self.delay_ms);
-        let gap =
-            if self.add.is_payload_discarded { " A job that is waiting still keeps its own payload." } else { "" };
+        let gap = if self.add.is_payload_discarded || dedup.is_inferred {
+            " An add that arrives while the job waits is still discarded."
+        } else {
+            ""
+        };
         let first_choice = if is_debounce {
             "make `ttl` shorter than `delay`, which lets two jobs run at the same time. Or "
         } else {
@@ -140,7 +173,7 @@ impl Adviser<'_> {
 
     /// Advises a library without `keepLastIfActive` to free the key before its job can start.
     fn expire_before_start(&self) -> String {
-        if self.library.lacks(Feature::Key) {
+        if self.lacks_keys() {
             return format!("{RUN_AGAIN}, remove `jobId`. Every add then creates a job.");
         }
         let mut changes = Vec::new();
@@ -164,8 +197,9 @@ impl Adviser<'_> {
             return "The job started before its `delay` had passed. Release its key when you promote a job.".to_owned();
         }
         format!(
-            "{RUN_AGAIN}, {}. The key then expires before its job starts, so two jobs can run at the same time.",
-            changes.join(", and ")
+            "{RUN_AGAIN}, {}. The key then expires before its job starts, so two jobs can run at the same time. Adds within the TTL are still discarded.{}",
+            changes.join(", and "),
+            self.needs(Feature::Key)
         )
     }
 
@@ -184,15 +218,16 @@ impl Adviser<'_> {
             return None;
         }
         let goal = "If a repeated add must not run after the first job has finished";
-        if self.library.lacks(Feature::Key) {
+        if self.lacks_keys() {
             return Some(format!(
                 "{goal}, keep completed jobs. They use memory, and block their IDs until they are removed."
             ));
         }
         let condition = if is_own_engine { ", unless the broker uses `--dedup-window until-done`" } else { "" };
         Some(format!(
-            "{goal}, use `{}` with a `ttl`. Every add within that time is then discarded{condition}.",
-            self.key_option()
+            "{goal}, use `{}` with a `ttl`. Every add within that time is then discarded{condition}.{}",
+            self.key_option(),
+            self.needs(Feature::Key)
         ))
     }
 }

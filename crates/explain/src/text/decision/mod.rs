@@ -6,6 +6,7 @@
 mod advice;
 mod details;
 mod explanation;
+mod forecast;
 mod local;
 mod phrases;
 mod reasons;
@@ -16,6 +17,7 @@ mod warnings;
 pub use advice::advice;
 pub use details::{facts, key_states, predicted_facts, steps, warns};
 pub use explanation::Explanation;
+pub use forecast::{predicted_headline, predicted_reason, predicted_sentences};
 pub use local::{explanation, logged_explanation, logged_sentence, sentence};
 pub use local::{prediction, short_rejection, short_sentence};
 pub use phrases::{OVERWRITTEN, became};

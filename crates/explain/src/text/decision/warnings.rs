@@ -3,8 +3,9 @@
 use crate::api::view::{Fact, FactKind};
 use crate::text::decision::reasons::{idle_options, is_rescheduled, late_note};
 use crate::text::notes::unknown_options_sentence;
+use crate::text::versions;
 use crate::text::words::{Tense, code};
-use onceover_backend::trace::Library;
+use onceover_backend::trace::{Feature, Library};
 use onceover_backend::{Add, Decision, System, job_options};
 
 /// An ID that is reused this soon after its job completed probably comes from a repeated request.
@@ -94,9 +95,18 @@ pub fn shared_notes(add: &Add) -> impl Iterator<Item = Fact> {
 /// Names the options that the library ignored, and what may have been meant.
 pub(super) fn unknown_options(add: &Add) -> Option<String> {
     let (library, unknown) = (add.trace.library?, &add.trace.options.as_ref()?.unknown);
-    let hints =
-        unknown.iter().filter_map(|path| intended_option(library, path)).map(|name| format!(" Did you mean `{name}`?"));
-    Some(unknown_options_sentence(unknown)? + &hints.collect::<String>())
+    let mut text = unknown_options_sentence(unknown)?;
+    let newest = Library { newest_feature: Some(Feature::Reschedule), ..library };
+    for path in unknown {
+        if job_options::known(newest).any(|known| known == path)
+            && let Some(version) = versions::required(library.system, job_options::feature(path))
+        {
+            text += &format!(" {} needs {version}.", code(path));
+        } else if let Some(name) = intended_option(library, path) {
+            text += &format!(" Did you mean `{name}`?");
+        }
+    }
+    Some(text)
 }
 
 fn intended_option(library: Library, path: &str) -> Option<&'static str> {

@@ -3,10 +3,14 @@
 use crate::text::diagnosis::{Context, job};
 use crate::text::key::{assumption, doubt, expiry, is_unused_id, millis, unused_id_note};
 use crate::text::queue_health::{self, owner_age, owner_obstacle};
+use crate::text::versions;
 use crate::text::words::{ago, capitalize, code, duration, plural};
+use onceover_backend::trace::Feature;
 use onceover_backend::{
-    Blocker, Doubt, JobState, Key, KeyKind, MAX_WAIT_MS, Owner, Queue, Retention, StuckReason, System,
+    AddKey, Blocker, Dedup, Doubt, JobState, Key, KeyKind, KeyOwner, MAX_WAIT_MS, Owner, Queue, Retention, StuckReason,
+    System, decide_duplicate,
 };
+use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Millis;
 
 pub const NOT_BLOCKED: &str = "Not blocked";
@@ -67,10 +71,12 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
         duplicates(key),
         caveat(key, context.system).map(str::to_owned),
         assumption(key),
-        other_strategies(key, owner, context.system).map(str::to_owned),
+        key.has_blocking_job_id()
+            .then(|| format!("The job also holds the job ID {}, which blocks adds by itself.", code(&owner.id))),
+        other_strategies(key, owner, context.system),
         context
             .cannot_remove
-            .filter(|_| key.kind == KeyKind::JobId)
+            .filter(|_| key.kind == KeyKind::JobId || key.has_blocking_job_id())
             .map(|reason| format!("The job cannot be removed now. {reason}")),
     ];
     sentences.into_iter().flatten().collect::<Vec<_>>().join(" ")
@@ -228,22 +234,36 @@ pub fn duplicates(key: &Key) -> Option<String> {
 }
 
 /// Names the options with which an add would get another result.
-fn other_strategies(key: &Key, owner: &Owner, system: System) -> Option<&'static str> {
-    if key.kind == KeyKind::JobId {
+fn other_strategies(key: &Key, owner: &Owner, system: System) -> Option<String> {
+    // A job ID is checked before any of these options.
+    if key.kind == KeyKind::JobId || key.has_blocking_job_id() {
         return None;
     }
-    match (system, owner.state) {
-        (System::BullMq, JobState::Delayed) => Some("An add with `replace` replaces the job instead."),
-        (System::BullMq, JobState::Active) => {
-            Some("An add with `keepLastIfActive` is deferred until the job finishes instead.")
-        }
-        (System::BullMq | System::Bull, _) => None,
-        (System::Onceover | System::Bunqueue, JobState::Active) => {
-            Some("An add with `replace` creates a second job instead, and one with `extend` is rejected.")
-        }
-        (System::Onceover | System::Bunqueue, state) if state.is_unfinished() => {
-            Some("An add with `replace` replaces the job instead, unless other jobs depend on it.")
-        }
-        (System::Onceover | System::Bunqueue, _) => Some("An add with `replace` creates a job instead."),
+    let plain = Dedup::default();
+    let mut strategies = vec![
+        ("replace", Feature::Replace, Dedup { replace: true, ..plain }),
+        ("extend", Feature::Replace, Dedup { extend: true, ttl_ms: Some(1), ..plain }),
+    ];
+    // bunqueue's clients do not send this option.
+    if system == System::BullMq {
+        strategies.push(("keepLastIfActive", Feature::KeepLast, Dedup { keep_last: true, ..plain }));
     }
+    let mut sentences = Vec::new();
+    for (option, feature, dedup) in strategies {
+        let add = AddKey { dedup, ..AddKey::default() };
+        let decide = |is_awaited| {
+            decide_duplicate(system, &add, KeyOwner { state: owner.state, is_awaited, has_deferred_add: false })
+        };
+        let result = match decide(false) {
+            DecisionCode::Replaced => "replaces the job instead",
+            DecisionCode::Moved => "creates a second job instead",
+            DecisionCode::Created => "creates a job instead",
+            DecisionCode::NextHeld => "is deferred until the job finishes instead",
+            DecisionCode::RejectedExtend if owner.state == JobState::Active => "is rejected",
+            _ => continue,
+        };
+        let condition = if decide(true) == decide(false) { "" } else { ", unless other jobs depend on it" };
+        sentences.push(format!("An add with `{option}` {result}{condition}.{}", versions::needs(system, feature)));
+    }
+    (!sentences.is_empty()).then(|| sentences.join(" "))
 }

@@ -27,6 +27,7 @@ fn context(queue: &QueueName, system: System) -> Context<'_> {
         server: Some(&SERVER[..]),
         discards_deferred: false,
         cannot_remove: None,
+        second_block: None,
         owner_queue: None,
     }
 }

@@ -3,7 +3,7 @@
 use crate::api::view::{Fix, FixAction};
 use crate::text::diagnosis::{Context, job};
 use crate::text::queue_health::owner_obstacle;
-use crate::text::words::capitalize;
+use crate::text::words::{capitalize, code};
 use crate::text::{key as key_text, shell};
 use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, QueueName, QueueStatus, System};
 
@@ -12,7 +12,12 @@ pub fn list(key: &Key, context: Context<'_>) -> Vec<Fix> {
     let Some(owner) = &key.owner else { return Vec::new() };
     let mut fixes = Vec::new();
     match key.kind {
-        KeyKind::Key => fixes.push(release(key, owner, context)),
+        KeyKind::Key => {
+            if key.has_blocking_job_id() && context.cannot_remove.is_none() {
+                fixes.push(remove(key, owner, context));
+            }
+            fixes.push(release(key, owner, context));
+        }
         KeyKind::JobId => {
             if context.cannot_remove.is_none() {
                 fixes.push(remove(key, owner, context));
@@ -26,7 +31,7 @@ pub fn list(key: &Key, context: Context<'_>) -> Vec<Fix> {
         }
     }
     let failed_child = owner.blocked_by.as_ref().filter(|blocker| blocker.state == JobState::Failed);
-    fixes.extend(failed_child.map(|child| retry_child(owner, child, context)));
+    fixes.extend(failed_child.map(|child| retry_child(key, owner, child, context)));
     fixes
 }
 
@@ -40,7 +45,8 @@ fn release(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
             (true, false) => " The deferred add also becomes a job when that job finishes.",
         };
         let risk = if key.is_stuck() || key.heals_on_next_add { "" } else { key_text::EARLY_RELEASE_RISK };
-        format!("Once the key is released, the next add will create a job.{risk}{deferred}")
+        let id = if key.has_blocking_job_id() { key_text::job_id_remains(&owner.id) } else { String::new() };
+        format!("Once the key is released, the next add will create a job.{id}{risk}{deferred}")
     };
     let queue = key.queue.to_string();
     let flags = [("queue", queue.as_str()), ("owner", owner.id.as_str()), ("state", owner.state.as_str())];
@@ -51,14 +57,28 @@ fn release(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
         job: owner.id.clone(),
         state: owner.state.to_string(),
         effect,
-        unblocks: true,
+        unblocks: !key.has_blocking_job_id(),
+        safe: key.is_safe_to_free() && !key.has_blocking_job_id(),
         command,
     }
 }
 
 fn remove(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
-    let effect = format!("{}{}", safer_fix(key, context), removal_effect(owner, "ID"));
-    job_fix(FixAction::Remove, &key.queue, (&owner.id, owner.state), effect, context)
+    let noun = if key.kind == KeyKind::Key { "key and job ID" } else { "ID" };
+    let mut effect = format!("{}{}", safer_fix(key, context), removal_effect(owner, noun));
+    let second_block = context.second_block.filter(|_| key.kind == KeyKind::JobId);
+    if let Some(held) = second_block
+        && let Some(other) = &held.owner
+    {
+        effect += &format!(
+            " An add that also has the key {} is still dropped, because {} holds that key.",
+            code(&held.key),
+            job(&other.id)
+        );
+    }
+    let unblocks = second_block.is_none();
+    let fix = job_fix(FixAction::Remove, &key.queue, (&owner.id, owner.state), effect, context);
+    Fix { unblocks, safe: unblocks && key.is_safe_to_free(), ..fix }
 }
 
 /// Advises letting the owner run instead, with a trailing space.
@@ -85,13 +105,15 @@ pub fn removal_effect(owner: &Owner, noun: &str) -> String {
     format!("{deleted} The next add with this {noun} creates a job.")
 }
 
-fn retry_child(owner: &Owner, child: &Blocker, context: Context<'_>) -> Fix {
+fn retry_child(key: &Key, owner: &Owner, child: &Blocker, context: Context<'_>) -> Fix {
     let effect = format!(
         "{} runs again. If it completes, {} no longer waits for it. Adds stay blocked meanwhile.",
         capitalize(&job(&child.id)),
         job(&owner.id)
     );
-    job_fix(FixAction::RetryChild, &child.queue, (&child.id, child.state), effect, context)
+    // On Redis, the parent keeps its ID after it has finished.
+    let keeps_id = context.system.is_on_redis() && (key.kind == KeyKind::JobId || key.has_blocking_job_id());
+    Fix { safe: !keeps_id, ..job_fix(FixAction::RetryChild, &child.queue, (&child.id, child.state), effect, context) }
 }
 
 fn job_fix(
@@ -101,9 +123,9 @@ fn job_fix(
     effect: String,
     context: Context<'_>,
 ) -> Fix {
-    let (queue, unblocks) = (queue.to_string(), action == FixAction::Remove);
-    let name = if unblocks { "remove" } else { "retry" };
+    let queue = queue.to_string();
+    let name = if action == FixAction::Remove { "remove" } else { "retry" };
     let flags = [("queue", queue.as_str()), ("state", state.as_str())];
     let command = context.server.and_then(|server| shell::command(name, server, &flags, job));
-    Fix { action, queue, job: job.to_owned(), state: state.to_string(), effect, unblocks, command }
+    Fix { action, queue, job: job.to_owned(), state: state.to_string(), effect, unblocks: false, safe: false, command }
 }

@@ -6,6 +6,8 @@ mod cause;
 mod fixes;
 mod prevention;
 
+pub use prevention::advise_on_payloads;
+
 use crate::api::view::{BlockKind, Diagnosis, Prevention};
 use crate::text::key::listed_doubt;
 use crate::text::words::{capitalize, code};
@@ -21,8 +23,10 @@ pub struct Context<'a> {
     pub server: Option<&'a [String]>,
     /// Whether a release also discards the key's deferred add.
     pub discards_deferred: bool,
-    /// Why the job that holds a job ID cannot be removed.
+    /// Why the owner cannot be removed, if its ID blocks adds.
     pub cannot_remove: Option<&'a str>,
+    /// For a job ID, the key of its job if another job holds that key.
+    pub second_block: Option<&'a Key>,
     /// The state of the owner's queue, if the owner is ready to run.
     pub owner_queue: Option<&'a Queue>,
 }
@@ -87,7 +91,7 @@ pub fn collision(text: &str, job: &Key, context: Context<'_>) -> Diagnosis {
         code(&context.queue.short()),
         code(&job.key)
     );
-    let mut diagnosis = diagnose(job, Context { cannot_remove: None, ..context });
+    let mut diagnosis = diagnose(job, Context { cannot_remove: None, second_block: None, ..context });
     diagnosis.fixes.retain(|fix| fix.unblocks);
     if let Some((removal, owner)) = diagnosis.fixes.first_mut().zip(job.owner.as_ref()) {
         removal.effect = fixes::removal_effect(owner, "key");

@@ -1,7 +1,9 @@
 //! Lists the one-line changes that keep a key or job ID from blocking adds again, in the terms of the system in use.
 
-use crate::api::view::Prevention;
-use onceover_backend::{Assumption, Blocker, JobState, Key, KeyKind, Owner, StuckReason, System};
+use crate::api::view::{BlockKind, Diagnosis, Prevention};
+use crate::text::versions;
+use onceover_backend::trace::Feature;
+use onceover_backend::{Add, Assumption, Blocker, JobState, Key, KeyKind, Owner, StuckReason, System};
 use onceover_engine::model::deduplication_rule::is_rule_key;
 
 /// Returns alternatives, best first. A key or job ID that waiting will free has none.
@@ -18,6 +20,31 @@ pub fn list(key: &Key, system: System) -> Vec<Prevention> {
     }
 }
 
+/// Adds the advice for different tasks that share a key or job ID, which every other change would still merge. It comes first if one
+/// of the `adds` had another payload, and last if their payloads are unknown.
+pub fn advise_on_payloads(diagnosis: &mut Diagnosis, adds: &[Add]) {
+    let (noun, option) = match diagnosis.kind {
+        Some(BlockKind::Key) if diagnosis.blocked => ("key", "id"),
+        Some(BlockKind::JobId) if diagnosis.blocked => ("job ID", "jobId"),
+        _ => return,
+    };
+    let advice = change(
+        format!(
+            "If the blocked adds are different tasks, give each its own {noun}. Only repeats of one task are then discarded."
+        ),
+        format!("{option}: `${{id}}-${{taskId}}`"),
+    );
+    let mut dropped = adds.iter().filter(|add| add.is_dropped() && !add.key.as_deref().is_some_and(is_rule_key));
+    if dropped.clone().any(|add| add.is_payload_discarded) {
+        diagnosis.prevention.insert(0, advice);
+    } else if diagnosis.kind == Some(BlockKind::JobId)
+        && !diagnosis.prevention.is_empty()
+        && dropped.any(|add| add.data.is_none())
+    {
+        diagnosis.prevention.push(advice);
+    }
+}
+
 fn change(text: impl Into<String>, code: impl Into<String>) -> Prevention {
     Prevention { text: text.into(), code: code.into() }
 }
@@ -29,23 +56,27 @@ fn key_option(system: System) -> &'static str {
 
 fn add_ttl(system: System) -> Prevention {
     let text = "Give the key a TTL, so that it always expires. The key will be held for the full TTL, even if the job finishes first.";
-    change(text, format!("{}: {{ id, ttl: 3_600_000 }}", key_option(system)))
+    change(
+        format!("{text}{}", versions::needs(system, Feature::Key)),
+        format!("{}: {{ id, ttl: 3_600_000 }}", key_option(system)),
+    )
 }
 
 fn retained(owner: &Owner, system: System) -> Vec<Prevention> {
-    const COST: &str = "A later repeat then runs again, and an add that arrives while the job runs is still discarded.";
-    let version = if system == System::Bull { " This needs Bull 4.16 or later." } else { "" };
+    const COST: &str =
+        "A later repeat then runs again, and an add that arrives while the job waits or runs is still discarded.";
+    let version = versions::needs(system, Feature::Key);
     let use_key = change(
         format!("Use a key instead of `jobId`. A key without a TTL is released when its job finishes. {COST}{version}"),
         format!("{}: {{ id }}", key_option(system)),
     );
     let keep_last = (system == System::BullMq).then(|| change(
-"If every change must be processed, also defer an add that arrives while the job runs. A repeated request then runs twice. This needs BullMQ 5.72 or later.",
+format!("To run again after an add that arrives while the job runs, defer that add. Only the last such add is kept, and one that arrives while the job waits is still discarded.{}", versions::needs(system, Feature::KeepLast)),
 "deduplication: { id, keepLastIfActive: true }"));
     let with_keys = |remove| [remove, use_key].into_iter().chain(keep_last).collect();
     match owner.state {
         JobState::Failed => with_keys(change(
-            "Remove failed jobs, which frees their IDs. You can then no longer inspect or retry them.",
+            "Remove failed jobs, which frees their IDs. You can then no longer inspect or retry them. An add that arrives while the job waits or runs is still discarded.",
             "removeOnFail: true",
         )),
         JobState::Completed => {
@@ -110,7 +141,11 @@ fn blocked(key: &Key, owner: &Owner, blocker: &Blocker, system: System) -> Vec<P
     match key.kind {
         KeyKind::Key => changes.push(add_ttl(system)),
         KeyKind::JobId if changes.is_empty() => changes.push(change(
-            "Detach a child from its parent before you delete it.",
+            if system == System::BullMq {
+                "Detach a child from its parent before you delete it. This needs BullMQ 5.4 or later."
+            } else {
+                "Detach a child from its parent before you delete it."
+            },
             "await child.removeChildDependency()",
         )),
         KeyKind::JobId => {}

@@ -1,0 +1,52 @@
+//! Describes the decision that a server is predicted to make.
+
+use crate::text::key::holder;
+use onceover_backend::{JobState, Prediction};
+use onceover_engine::model::key::DecisionCode;
+
+/// Returns the decision as a sentence.
+pub fn predicted_headline(prediction: &Prediction) -> &'static str {
+    let owner = prediction.held.as_ref().and_then(|key| key.owner.as_ref());
+    match prediction.decision {
+        DecisionCode::Replaced => "This add will replace the job that holds the key.",
+        DecisionCode::Moved => "This add will create a job and take over the key. Both jobs may run at the same time.",
+        DecisionCode::CreatedTwin => "This add will create a job, and both jobs will run.",
+        DecisionCode::NextHeld | DecisionCode::NextUpdated => {
+            "This add will be deferred until the job that holds the key finishes."
+        }
+        DecisionCode::Extended => "This add will be deduplicated, and will reset the key's TTL.",
+        DecisionCode::RejectedExtend => "This add will be rejected, and will reset the key's TTL.",
+        DecisionCode::RejectedDependents => {
+            "This add will be rejected, because other jobs depend on the job that it would replace."
+        }
+        DecisionCode::ExistingKey
+            if prediction.add.dedup.replace && owner.is_some_and(|owner| owner.state != JobState::Delayed) =>
+        {
+            "This add will be deduplicated, because BullMQ replaces only delayed jobs."
+        }
+        DecisionCode::ExistingKey | DecisionCode::ExistingJobId => "This add will be deduplicated.",
+        _ => "This add will create a job.",
+    }
+}
+
+/// Returns the facts on which the decision rests.
+pub fn predicted_reason(prediction: &Prediction) -> String {
+    let add = &prediction.add;
+    if let Some(held) = &prediction.held {
+        let has_rule_key = add.is_from_rule && prediction.decision != DecisionCode::ExistingJobId;
+        return format!("{}{}", if has_rule_key { "The key comes from the queue's rule. " } else { "" }, holder(held));
+    }
+    let reason = match (&add.key, prediction.has_custom_id, add.is_from_rule) {
+        (Some(_), _, true) => "The add is not a duplicate under the queue's rule.",
+        (Some(_), _, false) => "The key is not in use.",
+        (None, true, _) => "The job ID is not in use.",
+        (None, false, true) => "The queue's rule cannot be applied to this payload.",
+        (None, false, false) => "The add has no key or job ID, so deduplication does not apply.",
+    };
+    reason.to_owned()
+}
+
+/// Returns the decision followed by its reason.
+pub fn predicted_sentences(prediction: &Prediction) -> String {
+    format!("{} {}", predicted_headline(prediction), predicted_reason(prediction))
+}

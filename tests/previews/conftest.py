@@ -1,0 +1,4 @@
+"""Shares the servers of the conformance tests."""
+from conformance.conftest import running
+
+__all__ = ["running"]
