@@ -115,3 +115,11 @@ def test_due_time(bench):
     bench.send(delay=57 * 365 * 24 * HOUR, deduplication={"id": "late"})
     contains(why(bench, "soon")["explanation"], "due in about 1h")
     contains(why(bench, "late")["explanation"], "about 57 years", "timestamp")
+
+
+def test_a_free_key_points_to_the_job_id_of_its_adds(bench):
+    bench.send(jobId="invoice-1", deduplication={"id": "customer-1"})
+    bench.do("drain")
+    contains(why(bench, "customer-1")["explanation"], "`invoice-1`, which still blocks adds")
+    bench.do("remove", id="invoice-1")
+    assert "invoice-1" not in why(bench, "customer-1")["explanation"]

@@ -129,7 +129,7 @@ def test_each_option_in_each_state(ephemeral, library):
         print(state, options, ran, add["why"], "|", add.get("advice"))
         check_reason(library, options, state, add, ran)
         separate, advice = re.fullmatch(r"(If these are different tasks.*?\. )?(.*)", add.get("advice", "")).groups()
-        same(bool(separate), 2 not in ran)
+        same(bool(separate), add.get("payloadDiscarded", False))
         for sentence in filter(None, advice.split(" Or ")):
             if "load the data in the handler" in sentence:
                 assert "start" not in steps, "the handler would have loaded the data before the add"

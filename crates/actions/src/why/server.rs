@@ -5,12 +5,14 @@ use crate::why::recent::{RecentAdds, is_relevant};
 use crate::why::{Answer, EMPTY_TEXT, Facts, is_held_in, search_result};
 use crate::{queue_name, redis_name};
 use onceover_backend::{
-    AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobState, Key, KeyKind, QueueName, QueuePolicy, System,
+    Add, AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobState, Key, KeyKind, QueueName, QueuePolicy,
+    System,
 };
 use onceover_connect::ServerUrl;
 use onceover_explain::api::view::{Why, WhySearch};
 use onceover_explain::query::limits::{WHY_ADDS_TIME_MAX, WHY_QUEUES_MAX};
 use onceover_explain::text::content::incomplete_note;
+use onceover_explain::text::words::code;
 
 /// Answers what an add to `queue` with this key or job ID would do now. `address` is used in the commands of the fixes. `known` has
 /// rows from a cache or an add log, which can show more than the server's own records.
@@ -35,10 +37,26 @@ pub async fn ask(
         diagnosis.explanation += &format!(" {reason}");
     }
     if !diagnosis.blocked {
+        if let Some(id) = blocking_job_id(backend, queue, text, &answer.adds).await {
+            diagnosis.explanation += &format!(
+                " However, the last add with this key also had the job ID {}, which still blocks adds. Check that ID too.",
+                code(&id)
+            );
+        }
         let explanation = std::mem::take(&mut diagnosis.explanation);
         diagnosis.explanation = queue_name::with_other_prefixes(backend, queue, explanation).await;
     }
     Ok(answer)
+}
+
+/// Returns the custom job ID of the newest add with this key, if that ID blocks adds.
+async fn blocking_job_id(backend: &dyn Backend, queue: &str, key: &str, adds: &[Add]) -> Option<String> {
+    let add = adds.iter().find(|add| add.key.as_deref() == Some(key))?;
+    let is_custom = |id: &&String| add.is_created() && !id.bytes().all(|byte| byte.is_ascii_digit());
+    let id = add.requested_id.as_ref().or(add.job.as_ref().filter(is_custom))?;
+    // The answer about the key does not depend on this ID, so a failed read only shortens the explanation.
+    let held = backend.job_id(queue, id).await.ok()??;
+    (held.blocks_adds() && !held.is_generated_id).then_some(held.key)
 }
 
 /// Answers like [`ask`], without recent adds and without commands.

@@ -1,4 +1,4 @@
-//! Says which version of a library an option needs.
+//! Says which version of a library a deduplication option needs.
 
 use onceover_backend::System;
 use onceover_backend::trace::Feature;

@@ -34,7 +34,14 @@ pub fn predicted_reason(prediction: &Prediction) -> String {
     let add = &prediction.add;
     if let Some(held) = &prediction.held {
         let has_rule_key = add.is_from_rule && prediction.decision != DecisionCode::ExistingJobId;
-        return format!("{}{}", if has_rule_key { "The key comes from the queue's rule. " } else { "" }, holder(held));
+        let origin = if has_rule_key { "The key comes from the queue's rule. " } else { "" };
+        let gains_ttl = prediction.decision == DecisionCode::Extended && held.ttl_ms.is_none();
+        let ttl = if gains_ttl {
+            " The add gives the key a TTL, so the key can then expire before that job finishes."
+        } else {
+            ""
+        };
+        return format!("{origin}{}{ttl}", holder(held));
     }
     let reason = match (&add.key, prediction.has_custom_id, add.is_from_rule) {
         (Some(_), _, true) => "The add is not a duplicate under the queue's rule.",

@@ -34,6 +34,7 @@ pub fn title(key: &Key) -> &'static str {
         (None, _) if is_unused_id(key) => "Blocked by a job that cannot run",
         (None, _) if owner.state.is_unfinished() => "Blocked by an unfinished job",
         (None, KeyKind::JobId) => "Blocked by a completed job",
+        (None, KeyKind::Key) if key.has_blocking_job_id() => "Blocked by a key and a job ID",
         (None, KeyKind::Key) => "Blocked until the TTL expires",
     }
 }

@@ -56,8 +56,9 @@ fn key_option(system: System) -> &'static str {
 
 fn add_ttl(system: System) -> Prevention {
     let text = "Give the key a TTL, so that it always expires. The key will be held for the full TTL, even if the job finishes first.";
+    let older = if system == System::BullMq { " With an older version, set `ttl` in `debounce`." } else { "" };
     change(
-        format!("{text}{}", versions::needs(system, Feature::Key)),
+        format!("{text}{}{older}", versions::needs(system, Feature::Key)),
         format!("{}: {{ id, ttl: 3_600_000 }}", key_option(system)),
     )
 }
@@ -126,19 +127,25 @@ fn blocked(key: &Key, owner: &Owner, blocker: &Blocker, system: System) -> Vec<P
         changes.push(change(format!("{text}{frees_id}"), "npm install bullmq@latest"));
     } else if blocker.state == JobState::Failed {
         let scope = if blocker.depth > 1 { "every child, at each level of the flow" } else { "each child of a flow" };
-        changes.push(match key.kind {
-            KeyKind::Key => change(
+        let holds_id = key.kind == KeyKind::JobId || (system.is_on_redis() && key.has_blocking_job_id());
+        let version = if system == System::BullMq {
+            " Old versions, such as BullMQ 5.13, keep that parent anyway, so upgrade them first."
+        } else {
+            ""
+        };
+        changes.push(match holds_id { false => change(
                 format!("Set this option on {scope}, so that the parent fails with it."),
                 "failParentOnFailure: true",
             ),
             // A failed parent would keep its ID.
-            KeyKind::JobId => change(
-                format!("Set the first option on {scope}, so that the parent fails with it. Set the second on the parent, which frees its ID."),
+            true => change( format!("Set the first option on {scope}, so that the parent fails with it. Set the second on the parent, which frees its ID.{version}"),
                 "failParentOnFailure: true, removeOnFail: true",
             ),
         });
     }
     match key.kind {
+        // A TTL would not free the job ID.
+        KeyKind::Key if key.has_blocking_job_id() && !changes.is_empty() => {}
         KeyKind::Key => changes.push(add_ttl(system)),
         KeyKind::JobId if changes.is_empty() => changes.push(change(
             if system == System::BullMq {
