@@ -124,11 +124,12 @@ def test_replayed(page):
 
 @pytest.mark.parametrize("width, height", [(1280, 800), (960, 600)], ids=["1280x800", "960x600"])
 def test_send_button_stays_in_place(page, width, height):
-    """the primary button keeps its corner when the payload, a short or long prediction, or an error arrives"""
+    """the last button keeps its corner when the payload, a short or long prediction, or an error arrives"""
     page.page.set_viewport_size({"width": width, "height": height})
     page.add("mail", "user-42")
     page.at("adds.row").click()
-    send, prediction = page.at("composer").locator(".primary"), page.at("composer.ifSent")
+    send = page.at("composer.send").or_(page.at("replay.release")).last
+    prediction = page.at("composer.ifSent")
 
     def corner():
         found = send.bounding_box()

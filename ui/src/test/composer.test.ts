@@ -25,6 +25,7 @@ const dry: DryRun = {
   field: null,
   dataBytes: 7,
   notes: [],
+  isSafeToUnblock: false,
 };
 const run: RunProgress = {
   id: 3,

@@ -481,6 +481,7 @@ export const dryRun: DryRun = {
   field: null,
   dataBytes: 2,
   notes: [],
+  isSafeToUnblock: false,
 };
 
 export function done(message: string, over: Partial<ActionResult> = {}): ActionResult {

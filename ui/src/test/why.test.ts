@@ -37,6 +37,7 @@ const why: Why = {
       state: 'failed',
       effect: 'It runs again.',
       unblocks: false,
+      safe: true,
       command: null,
     },
   ],
