@@ -1,6 +1,6 @@
 //! Deduplication keys and job IDs that block adds, and their owners.
 
-use crate::{Job, JobState, QueueName};
+use crate::{Job, JobState, QueueName, StuckReason};
 
 /// An expiry that has moved by more than this between two reads was renewed. A TTL and the server's clock are not read at the
 /// same instant, so smaller differences mean nothing.
@@ -295,7 +295,9 @@ impl Key {
     /// Returns whether freeing the key or job ID can neither repeat work nor lose any.
     pub fn is_safe_to_free(&self) -> bool {
         let Some(owner) = &self.owner else { return false };
-        let is_useless = owner.state == JobState::Failed || self.heals_on_next_add || self.lasting_block().is_some();
+        // A key that `extend` renews is stuck too, but its TTL still keeps completed work from running again.
+        let is_left_over = matches!(self.lasting_block(), Some(StuckReason::Stray | StuckReason::Retained));
+        let is_useless = owner.state == JobState::Failed || self.heals_on_next_add || is_left_over;
         is_useless && !owner.state.is_unfinished() && !self.has_deferred_add
     }
 

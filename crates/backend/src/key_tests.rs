@@ -70,6 +70,16 @@ fn renewals_are_stuck_once_they_outlast_the_ttl() {
 }
 
 #[test]
+fn a_renewed_key_is_safe_to_free_only_if_its_owner_failed() {
+    for (state, is_safe) in [(Completed, false), (Gone, false), (Failed, true)] {
+        let owner = Owner { finished_at: Some(5_000), ..Owner::new("1", state) };
+        let renewed = Key { renewed_at: Some(60_000), read_at: 60_400, ..key(owner, Some(600)) };
+        assert_eq!((renewed.is_stuck(), renewed.is_safe_to_free()), (true, is_safe), "{state:?}");
+    }
+    assert!(key(Owner::new("1", Completed), None).is_safe_to_free());
+}
+
+#[test]
 fn an_owner_behind_a_failed_job_is_stuck_unless_the_key_expires() {
     let blocker = Blocker { queue: queue(), id: "2".to_owned(), state: Failed, depth: 2 };
     let owner = Owner { blocked_by: Some(blocker.clone()), ..Owner::new("1", WaitingChildren) };
