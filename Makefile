@@ -60,9 +60,9 @@ test-changed: $(if $(filter list,$(STAGES)),,setup-test) ## Run the stages that 
 test-programs: ui/dist/index.html
 	@cargo build --quiet --bins --examples
 
-simulate: ## Run randomized model and preview tests, then simulate crashes and power failures; MINUTES=10, SEED=1, PREVIEW_SEEDS=1-2000
+simulate: ## Run randomized model, preview and verdict tests, then simulate crashes and power failures; MINUTES=10, SEED=1, PREVIEW_SEEDS=1-2000, VERDICT_SEEDS=1-3000
 	ONCEOVER_MODEL_SEQUENCES=100000 cargo test --quiet --test model
-	PREVIEW_SEEDS=$(or $(PREVIEW_SEEDS),1-2000) $(MAKE) test STAGES=previews
+	PREVIEW_SEEDS=$(or $(PREVIEW_SEEDS),1-2000) VERDICT_SEEDS=$(or $(VERDICT_SEEDS),1-3000) $(MAKE) test STAGES="previews verdicts"
 	cargo run --quiet --release --config profile.release.package.onceover-sim.opt-level=3 --package onceover-sim -- --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
 
 # The load generator must not limit a benchmark. In Cargo.toml, this setting would make `cargo install` print a warning.

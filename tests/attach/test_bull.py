@@ -107,7 +107,7 @@ def test_many_failed_jobs(redis, bullmq):
     redis("EVAL", clone, 1, f"{queue.base}:", plain, "custom-", 1_000)
     code, out, err = onceoverd("keys", redis.url, "--json")
     same((code, len(out.splitlines())), (0, 1_000))
-    contains(err, "incomplete", "newest 1000")
+    contains(err, "incomplete", "only 1,000 failed jobs")
 
 
 def test_past_adds(redis, bullmq):

@@ -1,4 +1,5 @@
 """What the checks say when evidence is hard to find or missing, and the warnings about local BullMQ keys."""
+import shlex
 import time
 from types import SimpleNamespace
 
@@ -27,7 +28,8 @@ def test_every_failed_id(redis):
     redis("EVAL", FAIL_JOBS, 0, "9", 3_000)
     code, out, said = onceoverd("keys", redis.url, "--json")
     same((code, len(out.splitlines())), (0, 1_000))
-    contains(said, "only the newest 1000", "--no-job-ids")
+    contains(said, "only 1,000 failed jobs", "--no-job-ids")
+    same(onceoverd("keys", redis.url, "--stuck")[0], 1)
     reads = []
 
     def remove_newest(request):
@@ -130,4 +132,60 @@ def test_active_job_without_a_worker(redis):
     now = round(time.time() * 1000)
     redis("HSET", "bull:org-1:lost", "timestamp", now, "processedOn", now)
     redis("RPUSH", "bull:org-1:active", "lost")
+    redis("SET", "bull:org-1:lost:lock", "token")
     contains(str(onceoverd("queues", redis.url, "--check")), "Jobs are active, but no worker is connected")
+    redis("DEL", "bull:org-1:lost:lock")
+    redis("HSET", "bull:org-1:lost", "processedOn", now - 180_000)
+    code, [row] = run_check("queues", redis.url)
+    same((code, row["status"]), (3, "no-workers"))
+
+
+def test_entry_without_a_job(redis):
+    """the check names an entry that uses up the concurrency limit, and its command removes it"""
+    make_queues(redis, 1)
+    redis("HSET", "bull:org-1:meta", "concurrency", 1)
+    redis("RPUSH", "bull:org-1:active", "merge-1")
+    code, _, said = onceoverd("queues", redis.url, "--check")
+    contains(said, "`merge-1` no longer exists", "concurrency limit")
+    same((code, onceoverd(*shlex.split(said.split("onceoverd")[-1]), "--yes")[0], redis("LLEN", "bull:org-1:active")), (3, 0, 0))
+
+
+def test_job_that_failed_for_a_stall(redis, bullmq):
+    queue = Queue(redis, bullmq, "mail")
+    queue.run("fail", jobId="order-1")
+    redis("HSET", f"{queue.prefix}order-1", "stc", 2)
+    for command, *flags in (["jobs", "--id", "order-1"], ["why", "order-1"], ["retry", "--all", "--yes"]):
+        contains(" ".join(str(onceoverd(command, redis.url, "--queue", "mail", *flags)).replace("\\n", " ").split()), "stalled", "may have succeeded")
+    same(queue("take"), "order-1")
+
+
+def test_schedule_with_a_later_job(redis):
+    """some BullMQ versions add the next job without updating the schedule, or under an ID without the schedule's"""
+    make_queues(redis, 1)
+    base, due = "bull:org-1:", round(time.time() * 1000) - 1_000
+    redis("DEL", f"{base}wait")
+    redis("ZADD", f"{base}repeat", due, "hourly")
+    redis("HSET", f"{base}repeat:hourly", "name", "report", "every", HOUR, "ic", 2, "opts", "{}")
+    job = f"repeat:hourly:{due + HOUR}"
+    redis("HSET", base + job, "name", "report", "timestamp", due, "opts", f'{{"repeat":{{"every":{HOUR}}}}}')
+    code, [row] = run_check("queues", redis.url)
+    same((code, row["status"]), (3, "stopped-schedule"))
+    contains(row["reason"], f"`{job}`, is in none")
+    detached = f"repeat::{due + HOUR}"
+    redis("RENAME", base + job, base + detached)
+    redis("ZADD", f"{base}delayed", (due + HOUR) * 4096, detached)
+    code, [row] = run_check("queues", redis.url)
+    same(code, 0)
+    contains(row["reason"], f"continues as job `{detached}`")
+
+
+def test_unchecked_parents(broker):
+    """a list that stops before the stuck parent says so"""
+    with broker.connect() as wire:
+        child = wire.call("PUSH", queue="parts", data={}, delay=HOUR)["id"]
+        for number in range(51):
+            wire.call("PUSH", queue="reports", data={}, jobId=f"report-{number}", dependsOn=[child])
+    address = f"bunqueue://127.0.0.1:{broker.port}"
+    code, _, said = onceoverd("keys", address, "--stuck")
+    same((code, run_check("keys", address)[0]), (1, 0))
+    contains(said, "only 50 waiting parents")

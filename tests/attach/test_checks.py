@@ -125,9 +125,10 @@ def create_on_redis(stack, port, library, fates):
 def choose_fates(library, id_fate):
     chance = random.Random(f"{SEED} {library} {id_fate}")
     # Bull has no limiter state to read. The worker of `moving` is between two jobs, so its events are the only sign of progress.
+    # The same holds for `rateLimited`.
     names = [name for name in ON_REDIS if (library, name) != ("bull4", "rateLimited")]
     fates = {name: chance.choice(["keep", "flood", "trim"]) for name in chance.sample(names, len(names))}
-    return fates | {"repeatedId": id_fate, "unusedId": id_fate, "moving": "keep"}
+    return fates | {"repeatedId": id_fate, "unusedId": id_fate, "moving": "keep"} | {name: "keep" for name in names if name == "rateLimited"}
 
 
 @pytest.mark.parametrize("library, id_fate", [("bullmq5", "flood"), ("bullmq6", "keep"), ("bullmq6", "trim"), ("bull4", "flood")])

@@ -159,7 +159,7 @@ def test_many_retained_jobs(redis, bullmq):
         large("XADD", f"{queue.prefix}events", "*", "event", "duplicated", "jobId", "order-42")
         large("EVAL", RETAIN_JOBS, 0, queue.prefix, 5_000)
         large("CONFIG", "RESETSTAT")
-        rows = keys(f"127.0.0.1:{proxy.port}", "--stuck")
+        rows = [row for row in keys(f"127.0.0.1:{proxy.port}") if row["stuck"]]
         same([(row["key"], row["stuck"], row["ignoredAdds"], row["ignoredAddsIsMinimum"]) for row in rows], [("order-42", True, 1, True)])
         commands = int(large("INFO", "stats").split("total_commands_processed:")[1].split()[0])
         assert commands < 2_000 and proxy.total < 1_500_000, f"{commands} commands, {proxy.total} bytes"

@@ -57,6 +57,11 @@ pub enum Consequence {
         to_string = "The job keeps its key, and only a delayed job can be replaced. Adds with `replace` are discarded until the key is free."
     )]
     EndsReplacing,
+    /// A retry repeats a failed job whose handler kept running after a stall.
+    #[strum(
+        to_string = "The job stalled before it failed, so its handler may have succeeded. A retry may repeat that work."
+    )]
+    MayHaveSucceeded,
 }
 
 impl Consequence {
@@ -71,7 +76,7 @@ impl Consequence {
 
     /// Returns whether the change harms other jobs, so that a selection by state or filter skips it.
     fn affects_other_work(&self) -> bool {
-        *self != Consequence::EndsReplacing
+        !matches!(self, Consequence::EndsReplacing | Consequence::MayHaveSucceeded)
     }
 
     /// Explains why a job that gained this consequence after the preview was skipped.
@@ -95,6 +100,7 @@ impl JobAction {
             | Consequence::MayRunWithoutChild
             | Consequence::ParentRunsTwice { .. }
             | Consequence::MayFailParent
+            | Consequence::MayHaveSucceeded
             | Consequence::WithdrawsResult => is_retry,
             Consequence::EndsReplacing => self == JobAction::Change(JobChange::Promote),
         };

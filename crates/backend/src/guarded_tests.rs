@@ -30,6 +30,10 @@ impl<T: Send> Pages<T> for Stalling<T> {
         let Some(rows) = self.0.take() else { return pending().await };
         Ok(Some(Page { rows, scanned: 0, total: None }))
     }
+
+    fn omissions(&self) -> Vec<Omission> {
+        Vec::new()
+    }
 }
 
 fn large_job() -> Job {

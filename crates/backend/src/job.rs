@@ -107,6 +107,8 @@ pub struct RowLinks {
     /// The job adds its next run when it completes.
     pub repeats: bool,
     pub has_deferred_add: bool,
+    /// How often the job has stalled.
+    pub stalls: u64,
 }
 
 impl Job {

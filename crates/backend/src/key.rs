@@ -1,6 +1,6 @@
 //! Deduplication keys and job IDs that block adds, and their owners.
 
-use crate::{Job, JobState, QueueName, StuckReason};
+use crate::{Job, JobState, Omission, OmissionLog, QueueName, RowLimit, StuckReason};
 
 /// An expiry that has moved by more than this between two reads was renewed. A TTL and the server's clock are not read at the
 /// same instant, so smaller differences mean nothing.
@@ -98,6 +98,8 @@ pub struct Owner {
     pub holds_job_id: bool,
     /// Whether the job is active although no worker holds its lock.
     pub abandoned: bool,
+    /// How often the job has stalled.
+    pub stalls: u64,
     pub added_at: Option<i64>,
     /// When a delayed job becomes ready.
     pub runs_at: Option<i64>,
@@ -163,6 +165,7 @@ impl From<&Job> for Owner {
     fn from(job: &Job) -> Owner {
         Owner {
             version: job.version.clone(),
+            stalls: job.links.stalls,
             added_at: job.added_at,
             runs_at: job.runs_at,
             started_at: job.started_at,
@@ -206,6 +209,13 @@ pub enum JobIdScope {
     Limited,
     /// The same without a limit, which costs at least one read for each custom ID.
     All,
+}
+
+impl JobIdScope {
+    /// Returns the limit on the jobs in one state of a queue whose IDs are read. `max` applies to [`JobIdScope::Limited`].
+    pub fn limit(self, log: &OmissionLog, queue: QueueName, state: JobState, max: usize) -> RowLimit {
+        log.limit((self != JobIdScope::All).then_some(max), Omission::JobIdLimit { queue, state, jobs: max as u64 })
+    }
 }
 
 impl Key {

@@ -49,10 +49,12 @@ mod queue;
 mod queue_health;
 mod queue_identity;
 mod refusal;
+mod row_limit;
 pub mod scripted;
 mod system;
 mod tally;
 mod text;
+mod timing;
 pub mod trace;
 mod twins;
 mod writer;
@@ -84,12 +86,16 @@ pub use prediction::{KeyOwner, Prediction, decide_duplicate};
 pub use queue::{
     Limits, MinuteCount, Queue, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause, Throttle,
 };
-pub use queue_health::{MAX_WAIT_MS, QueueHealth, QueueStatus, Timing, WORKER_RESTART_MS};
+pub use queue_health::{Gap, MAX_WAIT_MS, QueueHealth, QueueStatus, WORKER_RESTART_MS};
 pub use queue_identity::{NameMatch, Namesakes, QueueIdentity, QueueName, QueueSystem, resolve_queue};
 pub use refusal::{FAILED_NOT_EDITABLE, JobAction, JobLinks, Refusal};
+pub use row_limit::{OmissionLog, RowLimit};
 pub use system::{QueuePolicy, System};
 pub use tally::{ChangeCounter, Tally};
 pub use text::join_list;
+pub use timing::{
+    COMPLETED_SAMPLES, Overtaken, Precedence, SampledJob, SampledState, Stalling, Timing, sort_in_broker_order,
+};
 /// The clock for backends and their callers. Unlike `std::time::Instant`, it stands still in a test that pauses tokio's clock.
 pub use tokio::time::Instant;
 pub use tokio::time::sleep;

@@ -1,6 +1,6 @@
 //! Lists that are read one page at a time.
 
-use crate::{Error, QueueName, Result};
+use crate::{Error, JobState, QueueName, Result};
 use async_trait::async_trait;
 use std::time::Duration;
 
@@ -11,9 +11,7 @@ pub trait Pages<T>: Send {
     async fn next(&mut self) -> Result<Option<Page<T>>>;
 
     /// Returns what the pages so far have left out. A list is complete only if it has ended and this is empty.
-    fn omissions(&self) -> Vec<Omission> {
-        Vec::new()
-    }
+    fn omissions(&self) -> Vec<Omission>;
 }
 
 /// One page of a list.
@@ -47,6 +45,8 @@ pub enum Omission {
     Unrecorded(String),
     /// A key list has all keys, but may lack the job IDs of this many queues.
     UncheckedJobIds { queues: u64, error: Error },
+    /// A key list has all keys, but only the job IDs of this many of a queue's jobs in one state.
+    JobIdLimit { queue: QueueName, state: JobState, jobs: u64 },
     /// The user may not read this many queues, which may be intended. They were recognized only by their names.
     ForbiddenQueues {
         queues: u64,
@@ -79,5 +79,9 @@ pub struct Failing(pub Error);
 impl<T> Pages<T> for Failing {
     async fn next(&mut self) -> Result<Option<Page<T>>> {
         Err(self.0.clone())
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        Vec::new()
     }
 }

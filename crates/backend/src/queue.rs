@@ -15,8 +15,9 @@ pub struct Queue {
     pub stranded: u64,
     /// The number of schedules that can stop unnoticed. Zero if the server runs its schedules itself.
     pub chained_schedules: u64,
-    /// The IDs of those that have stopped. A backend leaves this empty, because reading schedules is expensive.
-    pub stopped_schedules: Vec<(String, StopCause)>,
+    /// The IDs and states of those that are [troubled](ScheduleState::is_troubled). A backend leaves this empty, because reading
+    /// schedules is expensive.
+    pub troubled_schedules: Vec<(String, ScheduleState)>,
     /// Connected workers; `None` if the server does not report them.
     pub workers: Option<u64>,
     /// Whether `workers` is unknown only because clients can pull jobs without registering.
@@ -131,6 +132,17 @@ pub enum ScheduleState {
     Finished,
     /// Each job adds the one after it, and this chain has broken.
     Stopped(StopCause),
+    /// The job with this ID continues the runs, although it is not the one that the schedule expects.
+    Detached(String),
+    /// The last job was due and no longer exists. Only its options would show whether it was meant to be the last.
+    Unknown,
+}
+
+impl ScheduleState {
+    /// Returns whether the schedule may need the user's attention.
+    pub fn is_troubled(&self) -> bool {
+        !matches!(self, ScheduleState::Running | ScheduleState::Finished)
+    }
 }
 
 /// What happened to the next job of a stopped schedule.
@@ -138,8 +150,7 @@ pub enum ScheduleState {
 pub enum StopCause {
     /// The job no longer exists.
     Missing,
-    /// The job was due and no longer exists. It may have been the last one, which only its options would show.
-    MissingOrLast,
+
     /// The job with this ID is stored, but is in none of the queue's lists. It also blocks a new job for the same time.
     Unlisted(String),
     /// The job with this ID has finished without adding another.

@@ -1,6 +1,7 @@
 //! Decides whether a queue's work is moving. Every backend and front end uses [`Queue::health`].
 
-use crate::{JobState, Queue, Throttle};
+use crate::timing::earliest;
+use crate::{JobState, Queue, ScheduleState, Throttle};
 
 /// How long work may stand still by default, in ms.
 pub const MAX_WAIT_MS: i64 = 15 * 60_000;
@@ -8,23 +9,6 @@ pub const MAX_WAIT_MS: i64 = 15 * 60_000;
 pub const WORKER_RESTART_MS: i64 = 2 * 60_000;
 /// A client that pulls without registering is expected to take a ready job within this time, in ms.
 const UNREGISTERED_PULL_MS: i64 = 30_000;
-
-/// What a queue's jobs show about its progress. A timestamp is `None` if there is no such job, or it could not be read.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Timing {
-    /// When the oldest waiting job became ready. Only the ends of each list are read.
-    pub waiting_since: Option<i64>,
-    /// When the first delayed job is due, on a server where only a worker makes it ready.
-    pub first_due_at: Option<i64>,
-    /// The number of delayed jobs that were due when the queue was read.
-    pub overdue: u64,
-    /// When the oldest active job started.
-    pub active_since: Option<i64>,
-    /// When a job was last seen to start or finish.
-    pub moved_at: Option<i64>,
-    /// Whether a read failed, or the jobs have no times.
-    pub is_incomplete: bool,
-}
 
 /// The most important fact about a queue's progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr)]
@@ -36,14 +20,34 @@ pub enum QueueStatus {
     /// See [`Queue::stranded`].
     PartlyResumed,
     NoWorkers,
+    /// An old job keeps stalling and starting again.
+    Stalling,
     /// A job has been active for too long.
     LongRunning,
     /// Jobs have been ready for too long, and none has started.
     NotMoving,
+    /// Later jobs have gone ahead of a ready job for too long.
+    Overtaken,
     StoppedSchedule,
     Throttled(Throttle),
-    /// The facts that would show a problem are missing.
-    Unknown,
+    Unknown(Gap),
+}
+
+/// The missing evidence that keeps a queue from passing or failing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Gap {
+    /// A read failed.
+    Unread,
+    /// The sampled waiting jobs no longer exist, so their wait is unknown.
+    GoneJobs,
+    /// See [`Timing::unrecorded_until`](crate::Timing::unrecorded_until).
+    History,
+    /// Only the workers know whether their limiter has been reached.
+    Limiter,
+    /// No job is starting, and the server does not report its workers.
+    Workers,
+    /// See [`ScheduleState::Unknown`].
+    Schedule,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,8 +55,44 @@ pub struct QueueHealth {
     pub status: QueueStatus,
     /// Whether the work will not move until somebody acts. A pause or a limit is intended, so it does not count.
     pub is_stuck: bool,
-    /// Since when ready jobs have been held up, if that has lasted too long.
+    /// The evidence that is missing, if the queue may be stuck.
+    pub gap: Option<Gap>,
+    /// Since when work has been held up, if that has lasted too long.
     pub held_up_since: Option<i64>,
+}
+
+impl QueueHealth {
+    fn passing(status: QueueStatus) -> QueueHealth {
+        QueueHealth { status, is_stuck: false, gap: None, held_up_since: None }
+    }
+
+    fn stuck(status: QueueStatus, held_up_since: Option<i64>) -> QueueHealth {
+        QueueHealth { status, is_stuck: true, gap: None, held_up_since }
+    }
+
+    fn unknown(gap: Gap, held_up_since: Option<i64>) -> QueueHealth {
+        QueueHealth { status: QueueStatus::Unknown(gap), is_stuck: false, gap: Some(gap), held_up_since }
+    }
+}
+
+/// The time of a diagnosis, and its limits in ms.
+#[derive(Clone, Copy)]
+struct Clock {
+    now: i64,
+    max_wait_ms: i64,
+    restart_ms: i64,
+    is_default: bool,
+}
+
+impl Clock {
+    fn has_lasted(self, since: Option<i64>, ms: i64) -> bool {
+        since.is_some_and(|since| self.now.saturating_sub(since) >= ms)
+    }
+
+    /// Returns `since` if it is too long ago.
+    fn too_long(self, since: Option<i64>) -> Option<i64> {
+        since.filter(|_| self.has_lasted(since, self.max_wait_ms))
+    }
 }
 
 impl Queue {
@@ -78,42 +118,100 @@ impl Queue {
 
     /// Returns since when the oldest waiting or overdue job could have run.
     pub fn ready_since(&self, now: i64) -> Option<i64> {
-        self.timing.waiting_since.into_iter().chain(self.overdue_since(now)).min()
+        earliest(self.timing.waiting_since, self.overdue_since(now))
     }
 
     /// Diagnoses the queue. `max_wait_ms` replaces both [`MAX_WAIT_MS`] and [`WORKER_RESTART_MS`].
     pub fn health(&self, now: i64, max_wait_ms: Option<i64>) -> QueueHealth {
-        let lasted = |since: Option<i64>, ms: i64| since.is_some_and(|since| now.saturating_sub(since) >= ms);
-        let is_too_long = |since| lasted(since, max_wait_ms.unwrap_or(MAX_WAIT_MS));
-        let (still_since, timing) = (self.still_since(now), self.timing);
-        let has_no_worker =
-            self.workers == Some(0) || (self.has_no_registered_worker && lasted(still_since, UNREGISTERED_PULL_MS));
-        let lacks_count = [JobState::Waiting, JobState::Active].iter().any(|state| !self.counts.contains_key(state));
-        let (status, is_stuck, since) = if self.is_paused == Some(true) {
-            (QueueStatus::Paused, false, None)
-        } else if self.stranded > 0 {
-            (QueueStatus::PartlyResumed, true, self.ready_since(now))
-        } else if has_no_worker && self.ready(now) > 0 && self.counts.get(&JobState::Active) == Some(&0) {
-            let is_stuck = match max_wait_ms {
-                Some(_) => timing.is_incomplete || is_too_long(still_since),
-                None => {
-                    timing.moved_at.is_none() || lasted(timing.moved_at, WORKER_RESTART_MS) || is_too_long(still_since)
-                }
-            };
-            (QueueStatus::NoWorkers, is_stuck, still_since)
-        } else if is_too_long(timing.active_since) {
-            (QueueStatus::LongRunning, true, self.ready_since(now))
-        } else if is_too_long(still_since) {
-            (QueueStatus::NotMoving, true, still_since)
-        } else if timing.is_incomplete || lacks_count {
-            (QueueStatus::Unknown, false, None)
-        } else {
-            (self.throttle().map_or(QueueStatus::Ok, QueueStatus::Throttled), false, None)
+        let clock = Clock {
+            now,
+            max_wait_ms: max_wait_ms.unwrap_or(MAX_WAIT_MS),
+            restart_ms: max_wait_ms.unwrap_or(WORKER_RESTART_MS),
+            is_default: max_wait_ms.is_none(),
         };
-        if !is_stuck && !self.stopped_schedules.is_empty() {
-            return QueueHealth { status: QueueStatus::StoppedSchedule, is_stuck: true, held_up_since: None };
+        let jobs = self.health_of_jobs(clock);
+        let states = || self.troubled_schedules.iter().map(|(_, state)| state);
+        if !jobs.is_stuck && states().any(|state| matches!(state, ScheduleState::Stopped(_))) {
+            return QueueHealth::stuck(QueueStatus::StoppedSchedule, None);
         }
-        QueueHealth { status, is_stuck, held_up_since: since.filter(|_| is_too_long(since)) }
+        if !jobs.is_stuck && jobs.gap.is_none() && states().any(|state| *state == ScheduleState::Unknown) {
+            return QueueHealth::unknown(Gap::Schedule, None);
+        }
+        jobs
+    }
+
+    fn health_of_jobs(&self, clock: Clock) -> QueueHealth {
+        let timing = &self.timing;
+        let held_up_since = clock.too_long(self.ready_since(clock.now));
+        if self.is_paused == Some(true) {
+            return QueueHealth::passing(QueueStatus::Paused);
+        }
+        if self.stranded > 0 {
+            return QueueHealth::stuck(QueueStatus::PartlyResumed, held_up_since);
+        }
+        if self.lacks_worker(clock) {
+            return self.health_without_worker(clock);
+        }
+        if let Some(since) = clock.too_long(timing.stalling.as_ref().map(|job| job.added_at)) {
+            return QueueHealth::stuck(QueueStatus::Stalling, Some(since));
+        }
+        if clock.too_long(timing.active_since).is_some() {
+            return QueueHealth::stuck(QueueStatus::LongRunning, held_up_since);
+        }
+        let still_since = self.still_since(clock.now);
+        if let Some(since) = clock.too_long(still_since) {
+            return self.health_at_standstill(clock, since);
+        }
+        if let Some(job) = timing.overtaken.as_ref().filter(|job| job.for_ms >= clock.max_wait_ms) {
+            return QueueHealth::stuck(QueueStatus::Overtaken, Some(job.ready_at));
+        }
+        let lacks_count = [JobState::Waiting, JobState::Active].iter().any(|state| !self.counts.contains_key(state));
+        if timing.is_incomplete || lacks_count {
+            return QueueHealth::unknown(Gap::Unread, None);
+        }
+        if self.waiting() > 0 && timing.waiting_since.is_none() && timing.gone.is_some() {
+            return QueueHealth::unknown(Gap::GoneJobs, None);
+        }
+        let hides_workers = self.workers.is_none() && !self.has_no_registered_worker;
+        if hides_workers && self.count(JobState::Active) == 0 && clock.has_lasted(still_since, clock.restart_ms) {
+            return QueueHealth::unknown(Gap::Workers, None);
+        }
+        QueueHealth::passing(self.throttle().map_or(QueueStatus::Ok, QueueStatus::Throttled))
+    }
+
+    /// Returns whether there is work, and no sign of a worker. A worker that is shutting down disconnects, but keeps its locks.
+    fn lacks_worker(&self, clock: Clock) -> bool {
+        if self.timing.is_abandoned {
+            return self.workers.unwrap_or(0) == 0;
+        }
+        let is_unserved = self.workers == Some(0)
+            || (self.has_no_registered_worker && clock.has_lasted(self.still_since(clock.now), UNREGISTERED_PULL_MS));
+        is_unserved && self.ready(clock.now) > 0 && self.counts.get(&JobState::Active) == Some(&0)
+    }
+
+    /// Gives the workers time to restart. No limit excuses their absence.
+    fn health_without_worker(&self, clock: Clock) -> QueueHealth {
+        let timing = &self.timing;
+        let since = earliest(self.ready_since(clock.now), timing.active_since).max(timing.moved_at);
+        let held_up_since = clock.too_long(since);
+        let is_stuck = since.is_none()
+            || held_up_since.is_some()
+            || (timing.has_never_run && clock.is_default)
+            || clock.has_lasted(since.max(timing.unrecorded_until), clock.restart_ms);
+        let gap = (!is_stuck && clock.has_lasted(since, clock.restart_ms)).then_some(Gap::History);
+        QueueHealth { status: QueueStatus::NoWorkers, is_stuck, gap, held_up_since }
+    }
+
+    /// Diagnoses ready jobs that no worker is known to have taken for too long.
+    fn health_at_standstill(&self, clock: Clock, since: i64) -> QueueHealth {
+        if matches!(self.throttle(), Some(Throttle::Rate(_))) {
+            // With a worker connected, the limiter is the likely cause, and an alert would be about intended behavior.
+            return QueueHealth::unknown(Gap::Limiter, self.workers.is_none().then_some(since));
+        }
+        if clock.too_long(self.timing.unrecorded_until.max(Some(since))).is_none() {
+            return QueueHealth::unknown(Gap::History, Some(since));
+        }
+        QueueHealth::stuck(QueueStatus::NotMoving, Some(since))
     }
 
     /// Returns since when a job could have started, although none has.
@@ -122,7 +220,7 @@ impl Queue {
             return None;
         }
         let limited_until =
-            if let Some(Throttle::Rate(window)) = self.throttle() { Some(window.ends_at) } else { None };
+            self.limits.window.filter(|window| window.is_exhausted && self.waiting() > 0).map(|window| window.ends_at);
         // A worker that asks for a job makes the overdue jobs ready, so earlier progress does not excuse them.
         let moved_at = self.timing.moved_at.filter(|_| self.waiting() > 0);
         Some(self.ready_since(now)?).max(moved_at).max(limited_until)

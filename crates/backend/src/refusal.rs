@@ -89,7 +89,7 @@ pub enum Refusal {
     #[error("The server did not record this add's name and options, so it cannot be replayed.")]
     NotRecorded,
     /// The change has this consequence, and the user did not select the job individually.
-    #[error("{0} To change the job anyway, select it individually.")]
+    #[error("{0} To change the job anyway, select it by itself or pass its ID.")]
     NotNamed(Consequence),
     /// The backend or the connection lacks the feature, for this reason.
     #[error("{0}")]

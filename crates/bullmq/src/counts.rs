@@ -45,7 +45,7 @@ pub struct Reading {
 }
 
 impl Reading {
-    fn new(keyspace: &Keyspace, responses: &[Value], at: i64, workers: &Workers) -> Reading {
+    fn new(keyspace: &Keyspace, responses: &[Value], at: i64) -> Reading {
         let settings = responses[0].clone();
         let sizes = std::array::from_fn(|index| number(&responses[1 + index]).unwrap_or(0).unsigned_abs());
         let mut counts = BTreeMap::new();
@@ -62,7 +62,7 @@ impl Reading {
             is_paused: Some(is_paused),
             stranded: if is_paused { 0 } else { sizes[PAUSED_LIST] },
             chained_schedules: responses.last().and_then(number).map_or(0, i64::unsigned_abs),
-            workers: workers.count(keyspace),
+
             written_by: version.map(|version| version.replacen("bullmq:", "BullMQ ", 1)),
             limits: Limits { concurrency: amount("concurrency"), rate, window: None },
             ..Queue::default()
@@ -74,9 +74,14 @@ impl Reading {
     pub fn reuse_timing(&mut self, before: &Reading) -> bool {
         let is_current = self.sizes == before.sizes && (0..TIMING_MAX_AGE_MS).contains(&(self.at - before.timed_at));
         if is_current {
-            (self.queue.timing, self.timed_at) = (before.queue.timing, before.timed_at);
+            (self.queue.timing, self.timed_at) = (before.queue.timing.clone(), before.timed_at);
         }
         is_current
+    }
+
+    /// Returns the number of entries in one of the queue's lists or sorted sets.
+    pub fn size_of(&self, name: &str) -> u64 {
+        COUNTS.iter().position(|(_, known, _)| *known == name).map_or(0, |index| self.sizes[index])
     }
 
     /// Returns whether the queue has neither settings nor jobs, so that it may no longer exist.
@@ -135,7 +140,7 @@ pub async fn read(conn: &Connection, queues: &[Keyspace], workers: &Workers) -> 
         }
         let responses = conn.query(&commands).await?;
         let Some((time, responses)) = responses.split_first() else { continue };
-        let reading = |(keyspace, responses)| Reading::new(keyspace, responses, time_ms(time), workers);
+        let reading = |(keyspace, responses)| Reading::new(keyspace, responses, time_ms(time));
         let mut found: Vec<Reading> = batch.iter().zip(responses.chunks(COUNTS.len() + 2)).map(reading).collect();
         confirm_stranded(conn, batch, &mut found).await?;
         subtract_markers(conn, batch, &mut found).await?;
@@ -144,7 +149,9 @@ pub async fn read(conn: &Connection, queues: &[Keyspace], workers: &Workers) -> 
     }
     let mut queues: Vec<Queue> = readings.iter().map(|reading| reading.queue.clone()).collect();
     bull::complete_queues(conn, &mut queues).await?;
-    readings.iter_mut().zip(queues).for_each(|(reading, queue)| reading.queue = queue);
+    for (reading, queue) in readings.iter_mut().zip(queues) {
+        reading.queue = Queue { workers: workers.of(&queue), ..queue };
+    }
     Ok(readings)
 }
 

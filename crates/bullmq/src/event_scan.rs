@@ -5,10 +5,10 @@ use crate::duplicates::{EVENTS_MAX, History};
 use crate::events::EventPage;
 use crate::keyspace::Keyspace;
 use crate::probe::is_disconnected;
-use crate::stored_ids::{self, LISTED_MAX, StoredIds};
+use crate::stored_ids::{self, StoredIds};
 use crate::waiting::WaitingJobs;
 use crate::{blockers, owners, renewals};
-use onceover_backend::{Error, ErrorKind, JobIdScope, Key, Omission, Verdict};
+use onceover_backend::{Error, ErrorKind, JobIdScope, Key, Omission, OmissionLog, Verdict};
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use tokio::time::Instant;
 
@@ -33,6 +33,7 @@ pub struct EventScan {
     /// Keys that are held back until they have been read a second time.
     suspects: VecDeque<(Connection, Vec<Key>, Instant)>,
     unreadable: BTreeMap<Keyspace, Error>,
+    limits: OmissionLog,
 }
 
 impl EventScan {
@@ -131,7 +132,7 @@ impl EventScan {
     ) -> Result<Option<Vec<Key>>, Error> {
         while self.searches.is_empty() && !self.unsearched.is_empty() {
             let queues = self.unsearched.split_off(self.unsearched.len().saturating_sub(owners::BATCH_SIZE));
-            self.searches = stored_ids::open(conn, &queues, self.scope).await?;
+            self.searches = stored_ids::open(conn, &queues, self.scope, &self.limits).await?;
         }
         let Some(mut search) = self.searches.pop() else { return Ok(None) };
         let keyspace = search.keyspace.clone();
@@ -145,11 +146,7 @@ impl EventScan {
         let checked = self.checked.entry(keyspace.clone()).or_default();
         rows.retain(|row| checked.insert(row.key.clone()));
         rows.iter_mut().for_each(|row| self.histories[&keyspace].apply(row));
-        if search.is_cut_off {
-            let message =
-                format!("only the newest {LISTED_MAX} were read. `onceoverd keys --check` reads all of them.");
-            self.unreadable.insert(keyspace, Error::new(ErrorKind::Other, message));
-        }
+
         self.searches.extend((!search.is_at_end).then_some(search));
         Ok(Some(rows))
     }
@@ -166,6 +163,7 @@ impl EventScan {
             .values()
             .take(usize::from(self.scope != JobIdScope::None))
             .map(move |error| Omission::UncheckedJobIds { queues, error: error.clone() })
+            .chain(self.limits.omissions())
     }
 
     async fn finish_history(&mut self, conn: &Connection, keyspace: &Keyspace) -> Result<(), Error> {

@@ -63,6 +63,13 @@ pub struct Entry {
     pub kind: EventKind,
 }
 
+impl Entry {
+    /// Returns the time of the event.
+    pub fn at(&self) -> i64 {
+        i64::try_from(self.id.0).unwrap_or(i64::MAX)
+    }
+}
+
 /// The events that matter for reconstructing adds. `job` is a job ID and `key` a deduplication key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EventKind {

@@ -57,7 +57,14 @@ async fn read_batch(
     let mut commands = Pipeline::new();
     for job in jobs {
         // `rjk` names the job's schedule, and `gid` its group.
-        commands.cmd("HMGET").arg(keyspace.key(&job.id)).arg(&["parentKey", "rjk", "gid", "parent"]);
+        commands.cmd("HMGET").arg(keyspace.key(&job.id)).arg(&[
+            "parentKey",
+            "rjk",
+            "gid",
+            "parent",
+            "stc",
+            "stalledCounter",
+        ]);
         commands.cmd("EXISTS").arg(keyspace.lock_key(&job.id));
         commands.cmd("EXISTS").arg(&CHILD_KEYS.map(|suffix| keyspace.key(&format!("{}:{suffix}", job.id))));
     }
@@ -74,12 +81,15 @@ async fn read_batch(
         if let Some(schedule) = &schedule {
             follow_ups.cmd("ZSCORE").arg(keyspace.key("repeat")).arg(schedule);
         }
+        let has_failed_after_stall =
+            job.state == JobState::Failed && field(4).or_else(|| field(5)).is_some_and(|stalls| stalls != "0");
         let found = JobLinks {
             is_locked: number(&responses[1]) == Some(1),
             is_in_flow: parent.is_some() || has_children,
             owns_children: has_children,
             is_scheduled: schedule.is_some() || job.id.starts_with("repeat:"),
             is_in_group: field(2).is_some(),
+            consequences: Vec::from_iter(has_failed_after_stall.then_some(Consequence::MayHaveSucceeded)),
             ..JobLinks::default()
         };
         links.push((found, parent, schedule));

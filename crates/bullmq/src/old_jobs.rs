@@ -9,7 +9,7 @@ use crate::keyspace::Keyspace;
 use crate::owners::BATCH_SIZE;
 use crate::servers::Servers;
 use crate::value::text;
-use onceover_backend::{Cleanup, Content, Error, Job, JobState, Page, Pages, async_trait};
+use onceover_backend::{Cleanup, Content, Error, Job, JobState, Omission, Page, Pages, async_trait};
 
 pub struct OldJobs {
     servers: Servers,
@@ -70,5 +70,9 @@ impl Pages<Job> for OldJobs {
             self.offset = 0;
         }
         Ok(Some(Page { rows, scanned: self.scanned, total: None }))
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        Vec::new()
     }
 }

@@ -2,9 +2,12 @@
 //! runs only while the job for its next time is queued. Its entry in `repeat` remains either way.
 
 use crate::connection::Connection;
+use crate::events::{Entry, EventKind};
 use crate::fields::{self, Record, Selection};
 use crate::keyspace::Keyspace;
 use crate::owners;
+use crate::recent_events::{self, RecentEvents};
+use crate::schedule_successor::Successors;
 use crate::value::{number, text};
 use crate::waiting::WaitingJobs;
 use onceover_backend::{Error, JobState, Key, Owner, Schedule, ScheduleState, StopCause};
@@ -28,6 +31,8 @@ pub struct Chain {
     knows_id: bool,
     /// Whether the run limit has been reached; `None` if only the job's options have the limit.
     is_at_limit: Option<bool>,
+    /// Whether the hash has job options, which only job schedulers store.
+    has_template: bool,
     ends_at: Option<i64>,
 }
 
@@ -44,7 +49,11 @@ impl Chain {
         Chain {
             ids: names.iter().map(|name| format!("repeat:{name}:{next_at}")).collect(),
             knows_id: is_plain || (is_bull && id.matches(':').count() <= COLONS_MAX),
-            is_at_limit: amount("ic").map(|count| amount("limit").is_some_and(|limit| count >= limit)),
+            has_template: record.get("opts").is_some(),
+            // Workers also count the runs of a repeatable job, but its hash has no limit.
+            is_at_limit: amount("ic")
+                .filter(|_| !is_digest(id))
+                .map(|count| amount("limit").is_some_and(|limit| count >= limit)),
             ends_at: amount("endDate").or_else(|| end_in_id.filter(|_| record.is_empty())?.parse().ok()),
             schedule,
         }
@@ -58,18 +67,34 @@ impl Chain {
         if ends_at < now { Some(true) } else { following.map(|following| following > ends_at) }
     }
 
-    /// Returns the state of a schedule whose next job does not exist.
-    fn without_job(&self, now: i64) -> ScheduleState {
-        match (self.is_at_limit, self.is_at_end(now)) {
-            _ if self.schedule.next_at > Some(now)
-                && self.ends_at.is_none_or(|end| Some(end) >= self.schedule.next_at) =>
-            {
+    /// Returns the state of a schedule whose next job does not exist. `has_run` is `None` if the events do not show whether it ran.
+    fn without_job(&self, has_run: Option<bool>, now: i64) -> ScheduleState {
+        let next_at = self.schedule.next_at;
+        if next_at > Some(now) && self.ends_at.is_none_or(|end| Some(end) >= next_at) {
+            return ScheduleState::Stopped(StopCause::Missing);
+        }
+        match (self.is_at_limit, self.is_at_end(now), has_run) {
+            (Some(true), _, _) | (_, Some(true), _) => ScheduleState::Finished,
+            // A repeatable job with a custom key looks like a scheduler without a template.
+            (Some(false), Some(false), _) if self.has_template || has_run != Some(true) => {
                 ScheduleState::Stopped(StopCause::Missing)
             }
-            (Some(true), _) | (_, Some(true)) => ScheduleState::Finished,
-            (Some(false), Some(false)) => ScheduleState::Stopped(StopCause::Missing),
-            _ => ScheduleState::Stopped(StopCause::MissingOrLast),
+            (_, _, Some(true)) => ScheduleState::Finished,
+            (_, _, Some(false)) => ScheduleState::Stopped(StopCause::Missing),
+            (_, _, None) => ScheduleState::Unknown,
         }
+    }
+
+    /// Returns whether the events show that the next job was started, or `None` if they start too late.
+    fn has_run(&self, events: &RecentEvents) -> Option<bool> {
+        if events.entries.iter().any(|entry| self.is_run(entry)) {
+            return Some(true);
+        }
+        (self.knows_id && events.covers(self.schedule.next_at?)).then_some(false)
+    }
+
+    fn is_run(&self, entry: &Entry) -> bool {
+        matches!(&entry.kind, EventKind::Active { job } | EventKind::Finished { job, .. } if self.ids.contains(job))
     }
 
     /// Returns the state of a schedule whose next job exists but is not queued.
@@ -87,6 +112,11 @@ impl Chain {
             _ => ScheduleState::Stopped(StopCause::NotContinued(job.id.clone())),
         }
     }
+}
+
+/// Returns whether an ID is the MD5 digest that BullMQ gives a repeatable job.
+fn is_digest(id: &str) -> bool {
+    id.len() == 32 && id.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// Returns the hashes that Bull or BullMQ can have derived from an ID that starts with `NAME:JOB_ID:`. Both parts can contain colons.
@@ -121,19 +151,30 @@ pub async fn judge(
         }
     }
     let now = crate::now(conn).await?;
+    let mut successors = Successors::new(keyspace);
     for chain in suspects {
         let job = next_job(chain, &jobs);
         if may_be_running(conn, keyspace, chain, job.is_some(), now).await? {
             continue;
         }
-        chain.schedule.state = match job {
+        let next_at = chain.schedule.next_at.unwrap_or_default();
+        let events = recent_events::read(conn, keyspace, |entry| chain.is_run(entry) || entry.at() < next_at).await?;
+        let state = match job {
             Some(job) => {
                 let selection = Selection { values: &["opts"], ..Selection::default() };
                 let record = fields::read(conn, &[keyspace.key(&job.id)], selection).await?.pop().unwrap_or_default();
                 chain.with_job(job, &record.text("opts").and_then(|json| json.parse().ok()).unwrap_or_default(), now)
             }
-            None => chain.without_job(now),
+            None => chain.without_job(chain.has_run(&events), now),
         };
+        let may_have_successor =
+            state.is_troubled() && !matches!(state, ScheduleState::Stopped(StopCause::Unlisted(_)));
+        let successor = if may_have_successor {
+            successors.find(conn, waiting, &chain.schedule, &events, now).await?
+        } else {
+            None
+        };
+        chain.schedule.state = successor.unwrap_or(state);
     }
     Ok(())
 }

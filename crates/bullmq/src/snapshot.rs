@@ -14,7 +14,7 @@ use redis::{Pipeline, Value};
 /// Entries of a waiting list that one command searches, which takes about 0.1ms.
 const SEARCHED_MAX: i64 = 10_000;
 /// The last two change whenever a worker starts the job.
-const FIELDS: [&str; 6] = ["deid", "gid", "timestamp", "finishedOn", "processedOn", "ats"];
+const FIELDS: [&str; 8] = ["deid", "gid", "timestamp", "finishedOn", "processedOn", "ats", "stc", "stalledCounter"];
 
 /// A job, and the deduplication key that it is expected to hold.
 #[derive(Clone, Debug)]
@@ -114,7 +114,7 @@ fn with_owner(key: Key, id: &str, results: &[Value], lists: Lists) -> Snapshot {
     // A job ID can be the name of another of BullMQ's keys, in which case `HMGET` fails.
     let is_hash = !list(job).is_empty();
     let fields: Vec<Option<String>> = (0..FIELDS.len()).map(|index| list(job).get(index).and_then(text)).collect();
-    let [job_key, group, added, finished, started, ..] = &fields[..] else { return Snapshot::Free };
+    let [job_key, group, added, finished, started, _, stalls, old_stalls] = &fields[..] else { return Snapshot::Free };
     let exists = number(exists) == Some(1);
     let is_job = exists && is_hash && (added.is_some() || !may_be_other_hash(id));
     if key.kind == KeyKind::JobId && !is_job {
@@ -136,6 +136,7 @@ fn with_owner(key: Key, id: &str, results: &[Value], lists: Lists) -> Snapshot {
     let owner = Owner {
         version: job_version(added.as_deref(), finished.as_deref()),
         abandoned: state == Some(JobState::Active) && !status.is_locked,
+        stalls: stalls.as_ref().or(old_stalls.as_ref()).and_then(|stalls| stalls.parse().ok()).unwrap_or(0),
         added_at: added.as_ref().and_then(|added| added.parse().ok()),
         runs_at: status.runs_at,
         started_at: started.as_ref().and_then(|started| started.parse().ok()),

@@ -11,7 +11,7 @@ use crate::value::{list, number, scored};
 use crate::waiting::WaitingJobs;
 use crate::{blockers, probe};
 use onceover_backend::scripted::is_uuid;
-use onceover_backend::{Error, JobIdScope, JobState, Key, Owner};
+use onceover_backend::{Error, JobIdScope, JobState, Key, OmissionLog, Owner, RowLimit};
 use redis::{Pipeline, cmd};
 
 /// The states whose sorted sets are searched. Each set has the name of its state.
@@ -22,9 +22,8 @@ const PAGE_MIN: usize = 2;
 const GROWTH: usize = 4;
 /// The bytes of an entry besides its ID.
 const ENTRY_BYTES: usize = 32;
-/// With [`JobIdScope::Limited`], the IDs per set whose jobs are read, and those whose options are read to see whether they are custom.
-pub const LISTED_MAX: usize = 1_000;
-const AMBIGUOUS_MAX: usize = 200;
+/// With [`JobIdScope::Limited`], the custom IDs per set whose jobs are read, and the ambiguous ones whose options are read.
+const LISTED_MAX: usize = 1_000;
 
 /// A job's score and ID. The score of a failed job is the time of its failure.
 type Entry = (i64, String);
@@ -37,15 +36,18 @@ pub struct StoredIds {
     last: Option<Entry>,
     position: usize,
     page_size: usize,
-    listed_left: usize,
-    ambiguous_left: usize,
+    listed: RowLimit,
+    ambiguous: RowLimit,
     pub is_at_end: bool,
-    /// Whether the search ended at [`LISTED_MAX`].
-    pub is_cut_off: bool,
 }
 
 /// Returns a cursor for each of the queues' sets that is not empty.
-pub async fn open(conn: &Connection, queues: &[Keyspace], scope: JobIdScope) -> Result<Vec<StoredIds>, Error> {
+pub async fn open(
+    conn: &Connection,
+    queues: &[Keyspace],
+    scope: JobIdScope,
+    log: &OmissionLog,
+) -> Result<Vec<StoredIds>, Error> {
     let sets = || queues.iter().flat_map(|queue| STATES.map(|state| (queue, state)));
     let names: Vec<String> = sets().map(|(queue, state)| queue.key(state.as_str())).collect();
     if probe::count_existing(conn, &names).await? == Some(0) {
@@ -54,17 +56,16 @@ pub async fn open(conn: &Connection, queues: &[Keyspace], scope: JobIdScope) -> 
     let mut commands = Pipeline::new();
     names.iter().for_each(|name| _ = commands.cmd("EXISTS").arg(name));
     let responses = conn.query(&commands).await?;
-    let limit = |max| if scope == JobIdScope::All { usize::MAX } else { max };
+
     let cursor = |(queue, state): (&Keyspace, JobState)| StoredIds {
         keyspace: queue.clone(),
         state,
         last: None,
         position: 0,
         page_size: PAGE_MIN,
-        listed_left: limit(LISTED_MAX),
-        ambiguous_left: limit(AMBIGUOUS_MAX),
+        listed: scope.limit(log, queue.queue(), state, LISTED_MAX),
+        ambiguous: scope.limit(log, queue.queue(), state, LISTED_MAX),
         is_at_end: false,
-        is_cut_off: false,
     };
     Ok(sets().zip(responses).filter(|(_, exists)| number(exists) == Some(1)).map(|(set, _)| cursor(set)).collect())
 }
@@ -74,11 +75,8 @@ impl StoredIds {
     pub async fn next(&mut self, conn: &Connection, waiting: &mut WaitingJobs) -> Result<Vec<Key>, Error> {
         let entries = self.read_entries(conn).await?;
         let mut entries = self.keep_custom(conn, entries).await?;
-        if entries.len() > self.listed_left {
-            entries.truncate(self.listed_left);
-            (self.is_at_end, self.is_cut_off) = (true, true);
-        }
-        self.listed_left -= entries.len();
+        self.listed.apply(&mut entries);
+        self.is_at_end |= self.listed.is_exceeded();
         let (mut rows, others) = match self.state {
             JobState::Failed if !entries.is_empty() => self.confirm_failed(conn, entries).await?,
             _ => (Vec::new(), entries.into_iter().map(|(_, id)| id).collect()),
@@ -116,6 +114,7 @@ impl StoredIds {
     async fn keep_custom(&mut self, conn: &Connection, mut entries: Vec<Entry>) -> Result<Vec<Entry>, Error> {
         let is_bull = flavor::of(conn, &self.keyspace).await? == Flavor::Bull;
         entries.retain(|(_, id)| !is_scheduled(id) && (is_bull || generated_number(id).is_none()));
+
         let counter =
             if is_bull { number(&conn.query_one(cmd("GET").arg(self.keyspace.key("id"))).await?) } else { None };
         let is_ambiguous = |(_, id): &Entry| match generated_number(id) {
@@ -123,8 +122,8 @@ impl StoredIds {
             None => !is_bull && is_uuid(id),
         };
         let (mut ambiguous, mut custom): (Vec<Entry>, Vec<Entry>) = entries.into_iter().partition(is_ambiguous);
-        ambiguous.truncate(self.ambiguous_left);
-        self.ambiguous_left -= ambiguous.len();
+        self.ambiguous.apply(&mut ambiguous);
+
         let records = self.read_jobs(conn, &ambiguous, &["opts"]).await?;
         let confirmed = ambiguous.into_iter().zip(records).filter(|(_, job)| !has_generated_id(job));
         custom.extend(confirmed.map(|(entry, _)| entry));

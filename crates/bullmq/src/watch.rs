@@ -12,13 +12,14 @@ use crate::probe::{self, Group, Rotation, is_disconnected};
 use crate::rediscovery::Rediscovery;
 use crate::timing;
 use crate::workers::Workers;
-use onceover_backend::{Error, Omission, Page, Pages, QueueUpdate, async_trait};
+use onceover_backend::{Error, JobState, Omission, Page, Pages, QueueUpdate, async_trait};
 use std::collections::{BTreeSet, HashSet};
 use std::time::{Duration, Instant};
 
 /// Minimum time between two checks, for callers that read pages in quick succession.
 const CHECK_INTERVAL: Duration = Duration::from_millis(900);
 const WORKERS_MAX_AGE: Duration = Duration::from_secs(10);
+const LOCKS_MAX_AGE: Duration = Duration::from_secs(30);
 /// A queue that has changed is part of every check for this long, even if the others take turns.
 const BUSY_PERIOD: Duration = Duration::from_secs(30);
 /// Queues per check that are read because they have changed, and because their changes cannot be detected.
@@ -45,6 +46,15 @@ struct Watched {
 impl Watched {
     fn is_polled(&self) -> bool {
         !self.has_events || !self.can_probe || self.error.is_some()
+    }
+
+    /// Returns whether an active job may have lost its lock, which writes no event.
+    fn may_be_abandoned(&self) -> bool {
+        let Some(Reading { queue, .. }) = &self.reading else { return false };
+        queue.count(JobState::Active) > 0
+            && queue.workers.unwrap_or(0) == 0
+            && !queue.timing.is_abandoned
+            && self.read_at.elapsed() >= LOCKS_MAX_AGE
     }
 
     fn update(&self) -> Option<QueueUpdate> {
@@ -126,7 +136,7 @@ impl QueueWatcher {
         changed.iter().for_each(|index| self.queues[*index].changed_at = Some(Instant::now()));
         let (polled, idle): (Vec<usize>, Vec<usize>) = (0..self.queues.len())
             .filter(|index| !changed.contains(index))
-            .partition(|index| self.queues[*index].is_polled());
+            .partition(|index| self.queues[*index].is_polled() || self.queues[*index].may_be_abandoned());
         for (mut indexes, max) in [(Vec::from_iter(changed), CHANGED_PER_CHECK), (polled, POLLED_PER_CHECK)] {
             indexes.sort_by_key(|index| self.queues[*index].read_at);
             self.due.extend(indexes.into_iter().take(max));
@@ -207,7 +217,7 @@ impl QueueWatcher {
         for (conn, workers) in &mut self.workers {
             *workers = Workers::read(conn).await?;
             for queue in self.queues.iter_mut().filter(|queue| queue.conn.is_same(conn)) {
-                let count = workers.count(&queue.keyspace);
+                let count = queue.reading.as_ref().and_then(|reading| workers.of(&reading.queue));
                 if let Some(reading) = queue.reading.as_mut().filter(|reading| reading.queue.workers != count) {
                     reading.queue.workers = count;
                     self.updates.extend(queue.update());

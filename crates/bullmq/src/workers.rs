@@ -4,10 +4,10 @@ use crate::connection::Connection;
 use crate::error;
 use crate::keyspace::Keyspace;
 use crate::replica::Role;
-use crate::value::text;
+use crate::value::{list, number, text};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use onceover_backend::Error;
+use onceover_backend::{Error, Queue, System};
 use redis::cmd;
 use std::collections::HashMap;
 
@@ -17,9 +17,34 @@ const CLIENTS_MAX: usize = 500;
 const CLIENT_BYTES: usize = 400;
 /// A Python worker names both of its connections.
 const PYTHON_CONNECTIONS: u64 = 2;
+/// The last command of the connection on which a worker waits for jobs.
+const FETCHING_COMMANDS: [&str; 3] = ["brpoplpush", "bzpopmin", "client"];
 
-/// The number of connections with each name, or `None` if the server does not report its clients or has too many.
-pub struct Workers(Option<HashMap<String, u64>>);
+/// The connections that have each name, or `None` if the server does not report its clients or has too many.
+pub struct Workers(Option<HashMap<String, Named>>);
+
+/// The connections with one name.
+#[derive(Clone, Copy, Default)]
+struct Named {
+    all: u64,
+    /// Those that wait for jobs, or have only been given their name.
+    fetching: u64,
+
+    /// The subscribers of the queue's `delayed` channel, if they were counted. Only Bull's workers subscribe to it.
+    delay_listeners: Option<u64>,
+}
+
+impl Named {
+    /// Bull 4 names one connection of each worker. Bull 3 names other connections too, including those of producers.
+    fn bull_workers(self) -> Option<u64> {
+        if self.all == self.fetching {
+            return Some(self.fetching);
+        }
+        self.delay_listeners
+            .map(|listeners| listeners.max(self.fetching))
+            .or((self.fetching > 0).then_some(self.fetching))
+    }
+}
 
 impl Workers {
     pub async fn read(conn: &Connection) -> Result<Workers, Error> {
@@ -33,32 +58,68 @@ impl Workers {
         if clients.is_none_or(|clients: usize| clients > clients_max) {
             return Ok(Workers(None));
         }
-        Ok(Workers(
-            optional(conn, "CLIENT", "LIST").await?.map(|clients| count_names(&clients, conn.address.database())),
-        ))
+        let Some(clients) = optional(conn, "CLIENT", "LIST").await? else { return Ok(Workers(None)) };
+        let mut names = count_names(&clients, conn.address.database());
+        count_delay_listeners(conn, &mut names).await?;
+        Ok(Workers(Some(names)))
     }
 
     /// Returns the number of a queue's workers, if it is known.
-    pub fn count(&self, keyspace: &Keyspace) -> Option<u64> {
+    pub fn of(&self, queue: &Queue) -> Option<u64> {
+        self.count(&Keyspace::from(&queue.name), queue.written_by.as_deref() == Some(System::Bull.name()))
+    }
+
+    fn count(&self, keyspace: &Keyspace, is_bull: bool) -> Option<u64> {
         let (names, base) = (self.0.as_ref()?, keyspace.base());
         // Node.js encodes the queue name in Base64, and Python does not. Any colon could be the one before the name.
         let encoded = |(colon, _)| format!("{}:{}", &base[..colon], STANDARD.encode(&base[colon + 1..]));
-        let node: u64 = base.match_indices(':').map(encoded).filter_map(|name| names.get(&name)).sum();
-        Some(node + names.get(base).map_or(0, |python| python.div_ceil(PYTHON_CONNECTIONS)))
+        let mut workers = names.get(base).map_or(0, |python| python.all.div_ceil(PYTHON_CONNECTIONS));
+        for named in base.match_indices(':').map(encoded).filter_map(|name| names.get(&name)) {
+            workers += if is_bull { named.bull_workers()? } else { named.all };
+        }
+        Some(workers)
     }
 }
 
+/// Sends one command if any named connection does not fetch jobs, as with Bull 3.
+async fn count_delay_listeners(conn: &Connection, names: &mut HashMap<String, Named>) -> Result<(), Error> {
+    let mut command = cmd("PUBSUB");
+    command.arg("NUMSUB");
+    let mut asked = Vec::new();
+    for (name, named) in names.iter_mut().filter(|(_, named)| named.all > named.fetching) {
+        let Some((prefix, encoded)) = name.rsplit_once(':') else { continue };
+        let Ok(queue) = STANDARD.decode(encoded) else { continue };
+        command.arg(format!("{prefix}:{}:delayed", String::from_utf8_lossy(&queue)));
+        asked.push(named);
+    }
+    if asked.is_empty() || conn.is_denied("PUBSUB") {
+        return Ok(());
+    }
+    let response = conn.try_query_one(&command).await?;
+    if error::is_unavailable(&response) {
+        conn.deny("PUBSUB");
+    }
+    for (named, pair) in asked.into_iter().zip(list(&response).chunks(2)) {
+        named.delay_listeners = pair.get(1).and_then(number).map(i64::unsigned_abs);
+    }
+    Ok(())
+}
+
 /// Counts the connection names of one database in the response to `CLIENT LIST`, without the suffix of a named worker.
-fn count_names(clients: &str, database: i64) -> HashMap<String, u64> {
+fn count_names(clients: &str, database: i64) -> HashMap<String, Named> {
     fn field<'a>(line: &'a str, name: &str) -> Option<&'a str> {
         line.split(' ').find_map(|field| field.strip_prefix(name))
     }
-    let mut counts = HashMap::new();
+    let mut counts = HashMap::<String, Named>::new();
     let lines = clients.lines().filter(|line| field(line, "db=").is_none_or(|number| number.parse() == Ok(database)));
-    for name in lines.filter_map(|line| field(line, "name=")) {
+    for line in lines {
+        let Some(name) = field(line, "name=") else { continue };
         let skip = name.find(':').map_or(0, |colon| colon + 1);
         let end = name[skip..].find(":w:").map_or(name.len(), |suffix| skip + suffix);
-        *counts.entry(name[..end].to_owned()).or_default() += 1;
+        let named = counts.entry(name[..end].to_owned()).or_default();
+        let command = field(line, "cmd=").and_then(|command| command.split('|').next());
+        named.all += 1;
+        named.fetching += u64::from(command.is_none_or(|command| FETCHING_COMMANDS.contains(&command)));
     }
     counts
 }

@@ -11,6 +11,8 @@ use onceover_connect::{AllQueues, NamedQueue};
 use onceover_explain::rows::job::is_job_filter;
 use onceover_explain::text::content::text_or_size;
 use onceover_explain::text::queue::GONE_JOB;
+use onceover_explain::text::queue::job_note;
+use onceover_explain::text::queue_health::stalls_sentence;
 use onceover_explain::text::visible;
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
@@ -183,8 +185,21 @@ async fn show_one(backend: &dyn Backend, queue: &str, id: &str, json: bool) -> R
         terminal::print_json(&line(&detail.job, Some(&detail)));
     } else if as_text(&mut text, &detail).is_ok() {
         terminal::print(String::from_utf8_lossy(&text).trim_end_matches('\n'));
+        // The job has been shown, so a failed read only leaves out the note.
+        if let Ok(Some(text)) = why_not_running(backend, &detail.job).await {
+            terminal::note_wrapped(text);
+        }
     }
     Ok(0)
+}
+
+/// Explains why a job is gone, or what in its queue keeps it from starting.
+pub async fn why_not_running(backend: &dyn Backend, job: &Job) -> Result<Option<String>, Error> {
+    if !matches!(job.state, JobState::Waiting | JobState::Prioritized | JobState::Delayed) {
+        return Ok(job_note(job, None, 0));
+    }
+    let queue = backend.queue(&job.queue.to_string()).await?;
+    Ok(job_note(job, Some(&queue), backend.now().await?))
 }
 
 /// Reads a job and then its large values. One that the server has no room to send stays unloaded, with a note that says why.
@@ -324,6 +339,7 @@ pub fn as_text(out: &mut impl Write, detail: &JobDetail) -> io::Result<()> {
         ("started", format_time(job.started_at)),
         ("finished", format_time(job.finished_at)),
         ("attempts", job.attempts.map(|attempts| attempts.to_string())),
+        ("stalls", detail.stalls.filter(|stalls| *stalls > 0).map(|stalls| stalls_sentence(stalls, job.state))),
         ("worker", detail.worker.clone()),
         ("parent", detail.parent.clone()),
         ("payload", Some(text(&job.data))),

@@ -109,6 +109,7 @@ impl<'a, T> Listing<'a, T> {
             matches!(
                 omission,
                 Omission::UncheckedJobIds { .. }
+                    | Omission::JobIdLimit { .. }
                     | Omission::ForbiddenQueues { .. }
                     | Omission::WrongType { .. }
                     | Omission::Outdated
@@ -116,6 +117,10 @@ impl<'a, T> Listing<'a, T> {
             )
         };
         self.omissions().iter().all(is_harmless)
+    }
+
+    pub fn has_reached_job_id_limit(&self) -> bool {
+        self.omissions().iter().any(|omission| matches!(omission, Omission::JobIdLimit { .. }))
     }
 
     /// Returns whether the rows may differ from the primary's.

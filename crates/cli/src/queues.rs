@@ -5,16 +5,16 @@ use crate::listing::Listing;
 use crate::{note, progress, scan_progress};
 use onceover_args::queue::QueuesOptions;
 use onceover_backend::{
-    Backend, Error, JobState, Omission, Page, Pages, Queue, QueueHealth, QueueStatus, ScheduleState, System,
-    async_trait,
+    Backend, Error, Gap, JobState, Omission, Page, Pages, Queue, QueueHealth, QueueStatus, System, async_trait,
 };
-use onceover_connect::AllQueues;
+use onceover_connect::{AllQueues, ServerUrl};
 use onceover_explain::text::queue::unknown_workers_reason;
-use onceover_explain::text::queue_health::{describe, label};
+use onceover_explain::text::queue_health::{UNRECORDED_RUNS, describe, label};
+use onceover_explain::text::shell;
 use onceover_terminal::{self as terminal, Style, Text};
 use serde_json::{Map, Value, json};
 
-/// Lists all queues, or those with a name, together with their stopped schedules.
+/// Lists all queues, or those with a name, together with their troubled schedules.
 pub fn listing<'a>(server: &'a AllQueues, queue: Option<&'a str>) -> Listing<'a, Queue> {
     let pages = WithSchedules {
         server: server.clone(),
@@ -49,8 +49,8 @@ impl WithSchedules {
         let mut pages = self.server.schedules(Some(&queue.name.to_string()));
         while let Some(page) = pages.next().await? {
             for schedule in page.rows {
-                if let ScheduleState::Stopped(cause) = schedule.state {
-                    queue.stopped_schedules.push((schedule.id, cause));
+                if schedule.state.is_troubled() {
+                    queue.troubled_schedules.push((schedule.id, schedule.state));
                 }
             }
         }
@@ -83,7 +83,7 @@ impl Pages<Queue> for WithSchedules {
     }
 }
 
-pub async fn list(backend: &AllQueues, options: &QueuesOptions) -> Result<u8, Error> {
+pub async fn list(backend: &AllQueues, address: &ServerUrl, options: &QueuesOptions) -> Result<u8, Error> {
     let &QueuesOptions { ref queue, check, max_wait_ms, json } = options;
     // A later time would count the duration of the scan as a wait.
     let now = backend.now().await?;
@@ -109,25 +109,21 @@ pub async fn list(backend: &AllQueues, options: &QueuesOptions) -> Result<u8, Er
     }
     let mut found = Findings { is_stuck: false, is_doubtful: false };
     for queue in &queues {
-        let QueueHealth { status, is_stuck, .. } = health(queue);
-        found.is_stuck |= is_stuck;
-        found.is_doubtful |= status == QueueStatus::Unknown;
-        let text = format!("{}: {}", queue.name, describe(queue, status, now).unwrap_or_default());
-        match status {
-            QueueStatus::NoWorkers if check && !is_stuck => {
-                terminal::warn(&format!("{text} The check will fail if this lasts."))
-            }
-            // A worker that is shutting down also disconnects before it finishes its jobs.
-            QueueStatus::Ok if check && queue.workers == Some(0) && queue.count(JobState::Active) > 0 => {
-                terminal::warn(&format!(
-                    "{}: Jobs are active, but no worker is connected. The check will fail if this lasts.",
-                    queue.name
-                ))
-            }
-            // The table says enough about these.
-            QueueStatus::NoWorkers | QueueStatus::Unknown if !check => {}
-            _ if is_stuck || status == QueueStatus::Unknown => terminal::warn(&text),
-            _ => {}
+        let health = health(queue);
+        found.is_stuck |= health.is_stuck;
+        found.is_doubtful |= health.gap.is_some();
+        if let Some(text) = warning(queue, health, check, now) {
+            terminal::warn(&format!("{}: {text}", queue.name));
+        }
+        if let Some(id) = &queue.timing.gone
+            && let Some(command) = shell::command(
+                "remove",
+                &address.arguments(),
+                &[("queue", &queue.name.to_string()), ("state", "gone")],
+                id,
+            )
+        {
+            note(format!("  {command}"));
         }
     }
     let code = pages.finish();
@@ -140,6 +136,25 @@ pub async fn list(backend: &AllQueues, options: &QueuesOptions) -> Result<u8, Er
         found = Findings { is_stuck: false, is_doubtful: true };
     }
     check::exit_code(backend, queue.as_deref(), &pages, found).await
+}
+
+/// Returns what the table does not already say about a queue.
+fn warning(queue: &Queue, health: QueueHealth, is_check: bool, now: i64) -> Option<String> {
+    let text = describe(queue, health.status, now);
+    let has_leftover = queue.timing.gone.is_some() || !queue.troubled_schedules.is_empty();
+    match health.status {
+        QueueStatus::NoWorkers | QueueStatus::Unknown(Gap::Unread) if !is_check && !has_leftover => None,
+        QueueStatus::NoWorkers if is_check && health.gap.is_some() => Some(format!("{} {UNRECORDED_RUNS}", text?)),
+        QueueStatus::NoWorkers if is_check && !health.is_stuck => {
+            Some(format!("{} The check will fail if this lasts.", text?))
+        }
+        _ if health.is_stuck || health.gap.is_some() || has_leftover => text,
+        // A worker that is shutting down also disconnects before it finishes its jobs.
+        QueueStatus::Ok if is_check && queue.workers == Some(0) && queue.count(JobState::Active) > 0 => {
+            Some("Jobs are active, but no worker is connected. The check will fail if this lasts.".to_owned())
+        }
+        _ => None,
+    }
 }
 
 /// Warns if a queue's data cannot be trusted, as on a replica that has lost its primary.

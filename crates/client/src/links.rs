@@ -48,6 +48,7 @@ impl Client {
                 if actions.contains(&JobAction::Replay) { self.replay_links(job).await? } else { JobLinks::default() };
             if job.state == JobState::Failed {
                 found.unsupported.push((JobAction::Edit, FAILED_NOT_EDITABLE.to_owned()));
+                found.consequences.extend((job.links.stalls > 0).then_some(Consequence::MayHaveSucceeded));
             }
             if can_withdraw(job) && awaited.contains_key(&job.id) {
                 found.consequences.push(Consequence::WithdrawsResult);

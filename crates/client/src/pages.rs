@@ -2,7 +2,7 @@
 
 use crate::Client;
 use crate::job_list::JobList;
-use onceover_backend::{Error, Job, JobState, JobsQuery, Page, Pages, QueueName, async_trait};
+use onceover_backend::{Error, Job, JobState, JobsQuery, Omission, Page, Pages, QueueName, async_trait};
 use std::collections::{HashSet, VecDeque};
 
 impl Client {
@@ -57,6 +57,10 @@ impl Pages<Job> for JobPages {
             total: None,
         }))
     }
+
+    fn omissions(&self) -> Vec<Omission> {
+        Vec::new()
+    }
 }
 
 impl JobPages {
@@ -100,5 +104,9 @@ where
         let rows = (self.fetch)().await?;
         self.is_at_end = true;
         Ok(Some(Page { scanned: rows.len() as u64, total: Some(rows.len() as u64), rows }))
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        Vec::new()
     }
 }

@@ -2,7 +2,8 @@
 
 use crate::{Client, DEPENDENCIES_MAX, JobList, Row};
 use onceover_backend::{
-    Error, JobIdScope, JobState, Key, KeyHealth, Omission, Owner, Page, Pages, QueueName, async_trait,
+    Error, JobIdScope, JobState, Key, KeyHealth, Omission, OmissionLog, Owner, Page, Pages, QueueName, RowLimit,
+    async_trait,
 };
 
 /// The waiting parents that are read per queue with [`JobIdScope::Limited`]. Each can take many requests.
@@ -16,8 +17,9 @@ pub struct WithParentIds {
     progress: (u64, Option<u64>),
     /// The queues that have not been started. `None` until the keys have ended.
     queues: Option<Vec<QueueName>>,
-    /// The current queue's parents, and how many of them have been read.
-    list: Option<(JobList, usize)>,
+    /// The current queue's parents.
+    list: Option<(JobList, RowLimit)>,
+    limits: OmissionLog,
     unchecked: Vec<Row>,
 }
 
@@ -32,6 +34,7 @@ impl WithParentIds {
             progress: (0, None),
             queues: None,
             list: None,
+            limits: OmissionLog::default(),
             unchecked: Vec::new(),
         }
     }
@@ -45,19 +48,19 @@ impl WithParentIds {
             return Ok(Some(if id.health() == KeyHealth::Healthy { Vec::new() } else { vec![id] }));
         }
         match &mut self.list {
-            Some((list, read)) if !list.is_at_end() && (self.scope == JobIdScope::All || *read < PARENTS_MAX) => {
+            Some((list, limit)) if !list.is_at_end() && !limit.is_exceeded() => {
                 self.unchecked = list.next().await?;
-                *read += self.unchecked.len();
+                limit.apply(&mut self.unchecked);
                 self.unchecked.retain(|row| row.has_custom_id);
             }
             _ => {
                 let (queues, state) = (self.queues.get_or_insert_default(), JobState::WaitingChildren);
                 let Some(queue) = queues.last() else { return Ok(None) };
                 let has_parents = self.client.job_counts(&queue.name).await?[state.as_str()] != 0;
-                self.list = queues
-                    .pop()
-                    .filter(|_| has_parents)
-                    .map(|queue| (JobList::new(self.client.clone(), queue.name, state, true), 0));
+                self.list = queues.pop().filter(|_| has_parents).map(|queue| {
+                    let list = JobList::new(self.client.clone(), queue.name.clone(), state, true);
+                    (list, self.scope.limit(&self.limits, queue, state, PARENTS_MAX))
+                });
             }
         }
         Ok(Some(Vec::new()))
@@ -84,6 +87,6 @@ impl Pages<Key> for WithParentIds {
     }
 
     fn omissions(&self) -> Vec<Omission> {
-        self.keys.omissions()
+        [self.keys.omissions(), self.limits.omissions()].concat()
     }
 }

@@ -66,6 +66,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
             depends_on: job["dependsOn"].as_array().into_iter().flatten().filter_map(string).collect(),
             repeats: job["repeat"].is_object(),
             has_deferred_add: job["hasDeferredAdd"] == true,
+            stalls: job["stallCount"].as_u64().unwrap_or(0),
         },
     })
 }

@@ -2,8 +2,9 @@
 
 use crate::job_list::request;
 use crate::{Client, parse};
-use onceover_backend::{Error, ErrorKind, JobState, Queue, Timing};
-use serde_json::json;
+use onceover_backend::{COMPLETED_SAMPLES, sort_in_broker_order};
+use onceover_backend::{Error, ErrorKind, JobState, Queue, SampledJob, SampledState, Timing};
+use serde_json::{Value, json};
 
 impl Client {
     /// Downloads the first job of each list that is not empty.
@@ -22,18 +23,18 @@ impl Client {
     }
 
     async fn read_timing(&self, queue: &Queue) -> Result<Timing, Error> {
-        let (name, mut timing) = (&queue.name.name, Timing::default());
-        for state in [JobState::Waiting, JobState::Prioritized, JobState::Active] {
-            if queue.count(state) == 0 {
-                continue;
-            }
-            let response = self.connection.query(request(name, state, 0, 1)).await?;
-            let time = |field| parse::timestamp(&response["jobs"][0][field]);
-            match state {
-                JobState::Active => (timing.active_since, timing.moved_at) = (time("startedAt"), time("startedAt")),
-                _ => timing.waiting_since = timing.waiting_since.into_iter().chain(time("runAt")).min(),
+        let name = &queue.name.name;
+        let mut jobs = Vec::new();
+        for state in [JobState::Active, JobState::Prioritized, JobState::Waiting] {
+            if queue.count(state) > 0 {
+                jobs.extend(self.sample(request(name, state, 0, 1)).await?);
             }
         }
+        let mut timing = Timing::default();
+        if queue.waiting() > 0 && queue.count(JobState::Active) > 0 {
+            self.sample_order(queue, &mut jobs).await?;
+        }
+        timing.record(&jobs);
         if queue.waiting() > 0 {
             for outcome in ["completed", "failed"] {
                 let request = json!({ "cmd": "Metrics", "queue": name, "type": outcome, "start": 0, "end": 0 });
@@ -43,6 +44,56 @@ impl Client {
                     timing.moved_at.max(parse::timestamp(&response["data"]["meta"]["prevTS"]).filter(|at| *at > 0));
             }
         }
+        timing.has_never_run = timing.moved_at.is_none();
         Ok(timing)
     }
+
+    /// Adds the jobs that show whether later jobs keep going first, unless the active job is running in its turn.
+    async fn sample_order(&self, queue: &Queue, jobs: &mut Vec<SampledJob>) -> Result<(), Error> {
+        let is_in_turn = jobs.first().is_none_or(|active| jobs.iter().all(|job| job.ready_at >= active.ready_at));
+        if is_in_turn {
+            return Ok(());
+        }
+        let name = &queue.name.name;
+        for state in [JobState::Prioritized, JobState::Waiting] {
+            if queue.count(state) > 1 {
+                jobs.extend(self.sample(request(name, state, queue.count(state) - 1, 1)).await?);
+            }
+        }
+        jobs.extend(self.sample(request(name, JobState::Completed, 0, COMPLETED_SAMPLES as u64)).await?);
+        sort_in_broker_order(jobs);
+        Ok(())
+    }
+
+    async fn sample(&self, request: Value) -> Result<Vec<SampledJob>, Error> {
+        let response = self.connection.query(request).await?;
+        Ok(response["jobs"].as_array().into_iter().flatten().filter_map(sampled_job).collect())
+    }
+}
+
+fn sampled_job(job: &Value) -> Option<SampledJob> {
+    let time = |field| parse::timestamp(&job[field]);
+    let mut ready_at = time("runAt")?;
+    // A parent becomes ready when its last child completes.
+    if job["dependsOn"].as_array().is_some_and(|children| !children.is_empty()) {
+        for step in job["timeline"].as_array().into_iter().flatten() {
+            if step["state"] == "waiting" || step["state"] == "prioritized" {
+                ready_at = ready_at.max(parse::timestamp(&step["timestamp"]).unwrap_or(ready_at));
+            }
+        }
+    }
+    Some(SampledJob {
+        id: job["id"].as_str().map_or_else(|| job["id"].to_string(), str::to_owned),
+        state: match job["state"].as_str() {
+            Some("active") => SampledState::Active,
+            Some("completed") => SampledState::Finished,
+            _ => SampledState::Waiting,
+        },
+        added_at: time("createdAt")?,
+        ready_at,
+        started_at: time("startedAt"),
+        stalls: job["stallCount"].as_u64().unwrap_or(0),
+        priority: job["priority"].as_i64().unwrap_or(0),
+        is_lifo: job["lifo"] == true,
+    })
 }

@@ -1,7 +1,7 @@
 //! Follows the queues of a broker. The protocol does not signal changes, so the queues are read in turns, new ones first.
 
 use crate::Client;
-use onceover_backend::{Error, JobState, Page, Pages, Queue, QueueName, QueueUpdate, async_trait};
+use onceover_backend::{Error, JobState, Omission, Page, Pages, Queue, QueueName, QueueUpdate, async_trait};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
@@ -40,7 +40,7 @@ impl QueueWatcher {
         let has_jobs = |queue: &Queue| (queue.waiting() > 0, queue.count(JobState::Active) > 0);
         match self.timed.get(&queue.name) {
             Some((at, before)) if at.elapsed() < TIMING_INTERVAL && has_jobs(before) == has_jobs(&queue) => {
-                queue.timing = before.timing
+                queue.timing = before.timing.clone();
             }
             _ => {
                 queue.timing = self.client.timing(&queue).await?;
@@ -77,5 +77,9 @@ impl Pages<QueueUpdate> for QueueWatcher {
         self.read_at.extend(due.into_iter().map(|name| (name, Instant::now())));
         let scanned = self.read_at.len() as u64;
         Ok(Some(Page { rows, scanned, total: (self.read_at.len() == names.len()).then_some(scanned) }))
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        Vec::new()
     }
 }

@@ -4,7 +4,7 @@ use crate::cache::Cache;
 use crate::connection::Connection;
 use crate::omissions::Source;
 use crate::poller::is_disconnected;
-use onceover_backend::{Backend, Error, Instant, Queue, QueueName, Schedule, ScheduleState, StopCause};
+use onceover_backend::{Backend, Error, Instant, Queue, QueueName, Schedule, ScheduleState};
 use onceover_broker::common::clock::wall_now;
 use onceover_explain::api::result::Outcome;
 use onceover_explain::api::view::{
@@ -30,7 +30,7 @@ pub struct ConnectionAlerts {
     pub first_check_at: Option<i64>,
     last_poll_at: Option<i64>,
     /// When each queue's schedules were read, and the stopped ones among them.
-    schedules: HashMap<QueueName, (Instant, Vec<(String, StopCause)>)>,
+    schedules: HashMap<QueueName, (Instant, Vec<(String, ScheduleState)>)>,
 }
 
 /// The shortest time between two reads of a queue's schedules, and the time that each of them adds.
@@ -44,16 +44,16 @@ const SCHEDULES_MAX: u64 = 2_000;
 const POLL_MAX_AGE: i64 = 10_000;
 
 impl ConnectionAlerts {
-    pub fn stopped_schedules(&self, queue: &QueueName) -> Vec<(String, StopCause)> {
-        self.schedules.get(queue).map(|(_, stopped)| stopped.clone()).unwrap_or_default()
+    pub fn troubled_schedules(&self, queue: &QueueName) -> Vec<(String, ScheduleState)> {
+        self.schedules.get(queue).map(|(_, troubled)| troubled.clone()).unwrap_or_default()
     }
 
-    /// Replaces the stopped schedules with those in a complete list.
+    /// Replaces the troubled schedules with those in a complete list.
     pub fn set_schedules(&mut self, schedules: Vec<Schedule>) {
         self.schedules.clear();
         for Schedule { queue, id, state, .. } in schedules {
-            if let ScheduleState::Stopped(cause) = state {
-                self.schedules.entry(queue).or_insert((Instant::now(), Vec::new())).1.push((id, cause));
+            if state.is_troubled() {
+                self.schedules.entry(queue).or_insert((Instant::now(), Vec::new())).1.push((id, state));
             }
         }
     }
@@ -96,7 +96,7 @@ impl Connection {
         }
         due.sort();
         for (_, queue) in due.into_iter().take(SCHEDULE_QUEUES_MAX) {
-            let (read_at, result) = (Instant::now(), self.stopped_schedules(&queue).await);
+            let (read_at, result) = (Instant::now(), self.troubled_schedules(&queue).await);
             let mut cache = self.cache();
             let entry = cache.alerts.schedules.entry(queue).or_insert((read_at, Vec::new()));
             match result {
@@ -109,15 +109,17 @@ impl Connection {
         Ok(())
     }
 
-    async fn stopped_schedules(&self, queue: &QueueName) -> Result<Vec<(String, StopCause)>, Error> {
-        let (mut stopped, mut pages) = (Vec::new(), self.backend.schedules(Some(&queue.to_string())));
+    async fn troubled_schedules(&self, queue: &QueueName) -> Result<Vec<(String, ScheduleState)>, Error> {
+        let mut troubled = Vec::new();
+        let mut pages = self.backend.schedules(Some(&queue.to_string()));
         while let Some(page) = pages.next().await? {
-            stopped.extend(page.rows.into_iter().filter_map(|schedule| match schedule.state {
-                ScheduleState::Stopped(cause) => Some((schedule.id, cause)),
-                ScheduleState::Running | ScheduleState::Finished => None,
-            }));
+            for schedule in page.rows {
+                if schedule.state.is_troubled() {
+                    troubled.push((schedule.id, schedule.state));
+                }
+            }
         }
-        Ok(stopped)
+        Ok(troubled)
     }
 
     /// Checks for alerts after the poller has read the server.
@@ -202,8 +204,9 @@ pub fn check(cache: &Cache) -> Check {
             keys.entry(&key.queue).or_default().entry(kind).or_default().add_stuck(key);
         }
     }
-    for (queue, (_, stopped)) in &cache.alerts.schedules {
-        for (id, cause) in stopped {
+    for (queue, (_, troubled)) in &cache.alerts.schedules {
+        for (id, state) in troubled {
+            let ScheduleState::Stopped(cause) = state else { continue };
             let schedules = keys.entry(queue).or_default().entry(AlertKind::StoppedSchedules).or_default();
             schedules.add(id, None);
             schedules.cause.get_or_insert_with(|| stop_cause(cause));

@@ -161,7 +161,7 @@ fn obstacle_alert(key: &Key, queue: &Queue) -> Option<KeyAlert> {
         QueueStatus::Paused | QueueStatus::PartlyResumed => {
             (KeyAlertCode::Paused, Severity::Info, format!("Queue {}", label(status)?))
         }
-        QueueStatus::NoWorkers | QueueStatus::NotMoving | QueueStatus::LongRunning => {
+        QueueStatus::NoWorkers | QueueStatus::NotMoving | QueueStatus::LongRunning | QueueStatus::Overtaken => {
             (KeyAlertCode::NoWorker, Severity::Warn, capitalize(label(status)?))
         }
         _ => return None,

@@ -8,7 +8,8 @@ use crate::omissions::Source;
 use crate::{alerts, history, queues};
 use onceover_backend::scripted::{is_uuid, schedule};
 use onceover_backend::{
-    Backend, Decision, Guarded, JobState, Key, KeyKind, Owner, Pages, QueueName, QueueSystem, System, WriteAccess,
+    Backend, Decision, Guarded, JobIdScope, JobState, Key, KeyKind, Owner, Pages, QueueName, QueueSystem, System,
+    WriteAccess,
 };
 use onceover_broker::observe::scripted::ScriptedAdd;
 use onceover_broker::{BrokerDown, BrokerHandle};
@@ -76,7 +77,9 @@ impl LocalReader {
         if let Some(changed) = &changes.names {
             let changed = || changed.iter().filter_map(|name| str::from_utf8(name).ok());
             has_schedule_changed = changed().any(|name| name.contains(":repeat"));
-            names.extend(connection.cache().dependent_keys(changed()));
+            let (dependent, has_more_parents) = connection.cache().dependent_keys(changed());
+            names.extend(dependent);
+            self.needs_scan |= has_more_parents;
             self.needs_scan |= !read_failed_ids(connection, changed().collect()).await?;
         } else {
             self.needs_scan = true;
@@ -114,7 +117,7 @@ impl LocalReader {
         let scan = self.scan.get_or_insert_with(|| {
             self.needs_scan = false;
             connection.cache().begin_scan();
-            connection.backend.keys(None)
+            connection.backend.scan_keys(None, JobIdScope::All)
         });
         if let Some(page) = scan.next().await? {
             connection.cache().insert_keys(page);
@@ -214,10 +217,10 @@ impl Cache {
         duplicated
     }
 
-    /// Returns the keys and job IDs whose rows depend on these Redis keys.
-    fn dependent_keys<'a>(&self, changed: impl Iterator<Item = &'a str>) -> BTreeSet<KeyName> {
+    /// Returns the keys and job IDs whose rows depend on these Redis keys, and whether there are more parents than it has returned.
+    fn dependent_keys<'a>(&self, changed: impl Iterator<Item = &'a str>) -> (BTreeSet<KeyName>, bool) {
         let (Some(index), mut names, mut is_changed) = (&self.index, BTreeSet::new(), false) else {
-            return BTreeSet::new();
+            return (BTreeSet::new(), false);
         };
         // Any colon could end the name of the queue.
         let splits = changed.flat_map(|name| name.match_indices(':').map(|(at, _)| (&name[..at], &name[at + 1..])));
@@ -233,7 +236,7 @@ impl Cache {
             );
         }
         names.extend(index.parents().take(if is_changed { EXTRA_KEYS_MAX } else { 0 }).cloned());
-        names
+        (names, is_changed && index.parents().nth(EXTRA_KEYS_MAX).is_some())
     }
 
     /// Returns each key as it is cached, or else without details.

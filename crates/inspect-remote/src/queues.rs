@@ -3,7 +3,7 @@
 use crate::cache::Cache;
 use crate::connection::Connection;
 use onceover_backend::{
-    Backend, Capabilities, Capability, Instant, JobState, Omission, Queue, Schedule, ScheduleState,
+    Backend, Capabilities, Capability, Instant, JobState, Omission, OmissionLog, Queue, Schedule, ScheduleState,
 };
 use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
@@ -15,7 +15,7 @@ use onceover_explain::api::view::{
 use onceover_explain::payload::Needle;
 use onceover_explain::rows::names::Ids;
 use onceover_explain::text::content::incomplete_note;
-use onceover_explain::text::queue::stop_cause;
+use onceover_explain::text::queue::schedule_note;
 use onceover_explain::text::queue_health::status_row;
 use onceover_explain::text::schedule::describe;
 use std::cmp::Reverse;
@@ -38,7 +38,7 @@ pub fn view(connection: &Connection) -> QueuesView {
 }
 
 fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
-    let with_schedules = Queue { stopped_schedules: cache.alerts.stopped_schedules(&queue.name), ..queue.clone() };
+    let with_schedules = Queue { troubled_schedules: cache.alerts.troubled_schedules(&queue.name), ..queue.clone() };
     let rate = queue.limits.rate.map(|rate| RateLimit { max: rate.max, duration_ms: rate.duration_ms });
     QueueRow {
         name: cache.names.ids.queue(&queue.name).into_owned(),
@@ -148,16 +148,16 @@ pub async fn read_schedules(connection: &Connection) -> Result<(Vec<Schedule>, V
     }
     let read_at = Instant::now();
     let mut schedules: Vec<Schedule> = Vec::new();
-    let (mut pages, mut omissions) = (connection.backend.schedules(None), Vec::new());
-    while let Some(batch) = pages.next().await? {
+    let mut pages = connection.backend.schedules(None);
+    let log = OmissionLog::default();
+    let mut limit = log.limit(Some(SCHEDULES_MAX), Omission::RowLimit(SCHEDULES_MAX as u64));
+    while !limit.is_exceeded()
+        && let Some(mut batch) = pages.next().await?
+    {
+        limit.apply(&mut batch.rows);
         schedules.extend(batch.rows);
-        if schedules.len() > SCHEDULES_MAX {
-            schedules.truncate(SCHEDULES_MAX);
-            omissions.push(Omission::RowLimit(SCHEDULES_MAX as u64));
-            break;
-        }
     }
-    omissions.extend(pages.omissions());
+    let omissions = [log.omissions(), pages.omissions()].concat();
     connection.cache().activity.schedules = Some((read_at, schedules.clone(), omissions.clone()));
     Ok((schedules, omissions))
 }
@@ -174,11 +174,7 @@ fn schedule_row(ids: Ids, schedule: &Schedule) -> ScheduleRow {
         next_run: schedule.next_at.unwrap_or(i64::MAX),
         finished: schedule.next_at.is_none() || schedule.state == ScheduleState::Finished,
         last: if matches!(schedule.state, ScheduleState::Stopped(_)) { "stopped".to_owned() } else { String::new() },
-        note: match &schedule.state {
-            ScheduleState::Running => None,
-            ScheduleState::Finished => Some("The schedule has reached its limit or its end date.".to_owned()),
-            ScheduleState::Stopped(cause) => Some(format!("The schedule has stopped. {}", stop_cause(cause))),
-        },
+        note: schedule_note("The schedule", &schedule.state),
         ..ScheduleRow::default()
     }
 }

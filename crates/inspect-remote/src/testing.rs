@@ -3,8 +3,8 @@
 use crate::connection::Connection;
 use onceover_backend::{
     Add, AddResult, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, IdentityCheck, Job,
-    JobChange, JobDetail, JobState, JobsQuery, Key, Outcome, Owner, Page, Pages, Queue, QueueName, Schedule, System,
-    Writer, async_trait,
+    JobChange, JobDetail, JobState, JobsQuery, Key, Omission, Outcome, Owner, Page, Pages, Queue, QueueName, Schedule,
+    System, Writer, async_trait,
 };
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -88,6 +88,10 @@ impl<T: Send + 'static> Pages<T> for Rows<T> {
         })?;
         self.has_sent = true;
         Ok(page)
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        Vec::new()
     }
 }
 

@@ -162,7 +162,7 @@
     if (!(event.target instanceof Node) || !body?.closest('[role="dialog"]')?.contains(event.target)) return;
     event.preventDefault();
     event.stopPropagation();
-    if (!event.repeat && !stored?.preview.note) void submit();
+    if (!event.repeat && !stored?.preview.note && (!wayOut || isSafeToUnblock)) void submit();
   }
 </script>
 
@@ -224,7 +224,7 @@
         kind={!wayOut || isSafeToUnblock ? 'primary' : undefined}
         bind:button={sendButton}
         testid={wayOut ? `replay.${wayOut}` : 'composer.send'}
-        title="{verb} (Ctrl Enter)"
+        title={!wayOut || isSafeToUnblock ? `${verb} (Ctrl Enter)` : undefined}
         can={problem ? { action: 'replay', allowed: false, reason: problem } : undefined}
         run={submit}>{verb}</ActionButton
       >

@@ -124,7 +124,7 @@ async fn release(address: &ServerUrl, named: NamedQueue, args: &ReleaseArgs) -> 
         return response;
     }
     let mut warnings = Vec::new();
-    if !key.is_safe_to_free() || key.has_blocking_job_id() {
+    if !key.is_safe_to_free() || key.has_blocking_job_id() || key.ttl_ms.is_some() {
         warnings.push(keys::preview(&key, DeferredAdd::Keep));
     }
     let plan = keys::plan_release(&named.backend, &[key], DeferredAdd::Keep);

@@ -13,7 +13,7 @@ const SEPARATOR: char = '_';
 #[derive(Deserialize, schemars::JsonSchema)]
 pub struct Guard {
     /// The state in which you saw the job or the key's owner, such as failed. Nothing is changed if it is now in another state, or
-    /// if the change would delete or repeat other work that you have not previewed.
+    /// if a change to a job would delete or repeat other work that you have not previewed. A release returns its warning instead.
     state: Option<String>,
     /// Only describe the change and its effects on other work, and return its plan.
     #[serde(default)]

@@ -10,8 +10,8 @@ use crate::{queues, why};
 use onceover_actions::jobs;
 use onceover_args::choice::parse_state;
 use onceover_args::jobs::SearchText;
-use onceover_backend::{Add, AddsMode, Backend, Job, JobIdScope, JobState, JobsQuery, Key, KeyHealth, Queue};
-use onceover_explain::text::queue::job_note;
+use onceover_backend::{Add, AddsMode, Backend, Job, JobIdScope, JobsQuery, Key, KeyHealth, Queue};
+
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;
@@ -179,12 +179,8 @@ impl McpServer {
 impl McpServer {
     async fn describe_job(&self, backend: &dyn Backend, queue: &str, id: &str) -> Response {
         let detail = jobs::find(backend, queue, id).await.map_err(error_message)?;
-        let (mut queue, mut now) = (None, 0);
-        if matches!(detail.job.state, JobState::Waiting | JobState::Prioritized | JobState::Delayed) {
-            queue = Some(backend.queue(&detail.job.queue.to_string()).await.map_err(error_message)?);
-            now = self.backend.now().await.map_err(error_message)?;
-        }
-        let note = job_note(&detail.job, queue.as_ref(), now).map(|note| format!("\n{note}")).unwrap_or_default();
+        let note = crate::jobs::why_not_running(backend, &detail.job).await.map_err(error_message)?;
+        let note = note.map(|note| format!("\n{note}")).unwrap_or_default();
         let changes = suggest::for_job(backend, &detail.job, self.allows_changes).await;
         let changes =
             changes.unwrap_or_else(|error| format!("\nCannot tell how a change would affect other work: {error}"));

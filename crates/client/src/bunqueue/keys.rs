@@ -2,7 +2,7 @@
 //! unfinished jobs finds them all.
 
 use crate::{Client, DEPENDENCIES_MAX, JobList, Row, parse, refresh_limit};
-use onceover_backend::{Error, JobState, Key, KeyKind, Owner, Page, Pages, QueueName, async_trait};
+use onceover_backend::{Error, JobState, Key, KeyKind, Omission, Owner, Page, Pages, QueueName, async_trait};
 use serde_json::json;
 use std::collections::{HashSet, VecDeque};
 
@@ -34,6 +34,10 @@ impl Pages<Key> for KeyPages {
             }
         }
         Ok(Some(Page { rows: self.look_up_keys().await?, scanned: self.scanned, total: None }))
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        Vec::new()
     }
 }
 

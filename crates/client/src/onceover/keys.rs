@@ -3,7 +3,9 @@
 use crate::{Client, DEPENDENCIES_MAX, parse, refresh_limit};
 use onceover_backend::budget::PageSize;
 use onceover_backend::scripted::is_uuid;
-use onceover_backend::{Blocker, Dedup, Duplicates, Error, JobState, Key, KeyKind, Owner, Page, Pages, async_trait};
+use onceover_backend::{
+    Blocker, Dedup, Duplicates, Error, JobState, Key, KeyKind, Omission, Owner, Page, Pages, async_trait,
+};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, HashMap};
 
@@ -27,6 +29,10 @@ impl Pages<Key> for KeyPages {
             }
         }
         Ok(Some(page))
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        Vec::new()
     }
 }
 

@@ -87,6 +87,19 @@ impl Engine {
         })
     }
 
+    /// Returns the oldest active job, the next ready job, the oldest and newest ready jobs, and the last `completed` jobs to complete.
+    pub fn sample_jobs(&self, queue: &str, completed: usize) -> Vec<&Job> {
+        let Some(queue) = self.queues.find(queue) else { return Vec::new() };
+        let mut jobs = Vec::from_iter(queue.active.iter().next().copied());
+        jobs.extend(queue.ready.iter().next());
+        for state in [JobState::Waiting, JobState::Prioritized] {
+            let by_age = queue.by_age(state);
+            jobs.extend(by_age.first().into_iter().chain(by_age.last()).map(|entry| entry.1));
+        }
+        jobs.extend(queue.completed.iter().rev().take(completed).map(|entry| entry.1));
+        jobs.into_iter().map(|generation| self.job(generation)).collect()
+    }
+
     /// Returns the IDs of a queue's active jobs, oldest first.
     pub fn active_ids(&self, queue: &str) -> impl Iterator<Item = &JobId> {
         self.queues

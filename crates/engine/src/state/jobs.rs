@@ -20,9 +20,13 @@ pub(crate) struct Jobs {
     last: Cell<u32>,
 }
 
-/// Hashes without a seed, because clients cannot choose generations.
+/// Hashes without a seed, because clients cannot choose generations. Jobs are mostly added and taken in order, so consecutive
+/// generations get adjacent slots of the index, which saves most of its cache misses.
 fn hash_of(generation: Generation) -> u64 {
-    FxBuildHasher.hash_one(generation)
+    const RUN: u64 = 8;
+    // The table selects a slot by the lowest bits, and tells its neighbors apart by the highest seven.
+    let offset = generation.0 % RUN;
+    FxBuildHasher.hash_one(generation.0 / RUN) ^ offset ^ (offset << 57)
 }
 
 impl Jobs {

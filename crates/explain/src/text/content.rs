@@ -1,7 +1,7 @@
 //! Describes values and rows that a backend did not load.
 
 use crate::text::words::{plural, visible};
-use onceover_backend::{Content, Omission, format_bytes};
+use onceover_backend::{Content, JobState, Omission, format_bytes};
 use std::borrow::Cow;
 
 const OMISSION_NOTES_MAX: usize = 5;
@@ -48,6 +48,11 @@ pub fn omission_note(omission: &Omission, noun: &str) -> String {
         Omission::UncheckedJobIds { queues, error } => {
             format!("Skipped the job IDs of {}: {error}", plural(*queues, "queue"))
         }
+        Omission::JobIdLimit { queue, state, jobs } => format!(
+            "Checked the job IDs of only {} in {}. `onceoverd keys --check` checks all of them.",
+            plural(*jobs, if *state == JobState::Failed { "failed job" } else { "waiting parent" }),
+            visible(&queue.to_string())
+        ),
         Omission::ForbiddenQueues { queues, example } => format!(
             "Skipped {} that this Redis user does not have permission to read{} `{example}`. To include a queue, add a key \
              pattern such as `{example}:*` to the user's ACL.",

@@ -2,7 +2,7 @@
 
 use crate::text::queue_health::explain;
 use crate::text::words::{code, count, duration, exact_duration, plural};
-use onceover_backend::{Job, JobState, Limits, Queue, StopCause, System, Throttle};
+use onceover_backend::{Job, JobState, Limits, Queue, QueueStatus, ScheduleState, StopCause, System, Throttle};
 use onceover_engine::time::Millis;
 
 /// Explains a job in the state [`JobState::Gone`].
@@ -52,11 +52,14 @@ pub fn throttle_sentence(queue: &Queue, now: i64) -> Option<String> {
     })
 }
 
-/// Explains why a job is gone, or why it is not starting. `queue` is the job's queue, if it is known.
+/// Explains why a job is gone, or why it is not starting or finishing. `queue` is the job's queue, if it is known.
 pub fn job_note(job: &Job, queue: Option<&Queue>, now: i64) -> Option<String> {
     match job.state {
         JobState::Gone => Some(GONE_JOB.to_owned()),
         JobState::Waiting | JobState::Prioritized => explain(queue?, queue?.health(now, None).status, now),
+        JobState::Active if queue?.timing.stalling.as_ref()?.job == job.id => {
+            explain(queue?, QueueStatus::Stalling, now)
+        }
         JobState::Delayed if job.runs_at? < now => explain(queue?, queue?.health(now, None).status, now),
         _ => None,
     }
@@ -72,16 +75,28 @@ pub fn limits(limits: &Limits) -> Vec<String> {
     concurrency.into_iter().chain(rate).collect()
 }
 
+/// Describes a schedule that is not running as usual. `subject` names the schedule.
+pub fn schedule_note(subject: &str, state: &ScheduleState) -> Option<String> {
+    Some(match state {
+        ScheduleState::Running => return None,
+        ScheduleState::Finished => format!("{subject} has reached its limit or its end date."),
+        ScheduleState::Stopped(cause) => format!("{subject} has stopped. {}", stop_cause(cause)),
+        ScheduleState::Detached(job) => format!(
+            "{subject} continues as job {}, which is no longer linked to it. Remove that job before you change or remove the schedule. Otherwise, the job still runs.",
+            code(job)
+        ),
+        ScheduleState::Unknown => format!(
+            "{subject} has ended or stopped. Its last job no longer exists, so Onceover cannot tell which. If the schedule has reached its limit, remove it. Otherwise, add the schedule again from your application."
+        ),
+    })
+}
+
 /// Gives the cause and the fix for a stopped schedule.
 pub fn stop_cause(cause: &StopCause) -> String {
     let restart = "add the schedule again from your application.";
     match cause {
         StopCause::Missing => format!("Its next job no longer exists. To restart it, {restart}"),
-        StopCause::MissingOrLast => {
-            format!(
-                "Its last job no longer exists and added no other. Unless it has reached its limit or end date, {restart}"
-            )
-        }
+
         StopCause::Unlisted(job) => {
             format!("Its next job, {}, is in none of the queue's lists. Remove that job, then {restart}", code(job))
         }

@@ -47,6 +47,7 @@ pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
         job.has_deferred_add().then_some(Consequence::DeletesDeferredAdd),
         is_awaited.then_some(Consequence::LeavesParentWaiting),
         (job.is_live() && job.repeats()).then_some(Consequence::EndsSeries),
+        (job.state == StoredState::Failed && job.stall_count > 0).then_some(Consequence::MayHaveSucceeded),
     ];
     let failed = core.engine.failed_dependencies(job).map(|child| (child.spec.queue.to_string(), child.id.to_string()));
     let lost = core.engine.lost_dependencies(job).map(|id| (job.spec.queue.to_string(), id.to_string()));

@@ -1,17 +1,18 @@
 //! Describes the local broker's queues as a backend would, so that [`Queue::health`] applies to them too.
 
 use crate::query::local_key;
-use onceover_backend::{JobState, Limits, Queue, RateLimit, RateWindow, Timing};
+use onceover_backend::{COMPLETED_SAMPLES, sort_in_broker_order};
+use onceover_backend::{JobState, Limits, Queue, RateLimit, RateWindow, SampledJob, SampledState, Timing};
 use onceover_broker::CoreView;
 use onceover_engine::api::view::QueueView;
+use onceover_engine::model::job::{Job, StoredState};
+use onceover_engine::model::job_state::JobState as EngineState;
 use onceover_explain::text::words::{backend_state_view, state_name};
-use std::collections::HashMap;
 
 /// Returns each listed queue with its facts. The counts have only the states that a diagnosis needs.
 pub fn all(core: &CoreView<'_>) -> impl Iterator<Item = (QueueView, Queue)> {
-    let ready_since: HashMap<_, _> = core.engine.ready_since().collect();
     core.engine.queues().into_iter().map(move |view| {
-        let queue = describe(core, &view, ready_since.get(&view.name).map(|since| since.0));
+        let queue = describe(core, &view);
         (view, queue)
     })
 }
@@ -20,18 +21,24 @@ pub fn all(core: &CoreView<'_>) -> impl Iterator<Item = (QueueView, Queue)> {
 pub fn find(core: &CoreView<'_>, name: &str) -> Option<Queue> {
     let view = core.engine.queues().into_iter().find(|view| &*view.name == name)?;
     let count = |state| (state, core.engine.listed_len(Some(name), state_name(backend_state_view(state))) as u64);
-    Some(Queue { counts: JobState::LISTED.map(count).into(), ..describe(core, &view, None) })
+    Some(Queue { counts: JobState::LISTED.map(count).into(), ..describe(core, &view) })
 }
 
-fn describe(core: &CoreView<'_>, view: &QueueView, waiting_since: Option<i64>) -> Queue {
+fn describe(core: &CoreView<'_>, view: &QueueView) -> Queue {
     let (engine, name, counts) = (core.engine, &view.name, view.counts);
     let registered = engine.workers().filter(|worker| worker.queues.contains(name)).count();
     // Clients that pull without registering are counted by their parked pulls.
     let workers = Some(registered.max(view.parked) as u64).filter(|workers| *workers > 0);
-    let active_since = engine.active_ids(name).next().and_then(|id| Some(engine.job_by_id(id)?.started_at?.0));
+    let mut jobs: Vec<SampledJob> = engine.sample_jobs(name, COMPLETED_SAMPLES).into_iter().map(sampled_job).collect();
+    sort_in_broker_order(&mut jobs);
     let finished_at =
         |failed| Some(core.last_minute.minutes(name, failed, engine.totals_of(name), core.now).last_at?.0);
-    let moved_at = waiting_since.and_then(|_| finished_at(false).max(finished_at(true))).max(active_since);
+    let mut timing = Timing::default();
+    timing.record(&jobs);
+    if timing.waiting_since.is_some() {
+        timing.moved_at = timing.moved_at.max(finished_at(false)).max(finished_at(true));
+    }
+    timing.has_never_run = timing.moved_at.is_none();
     let rate = view.limits.temporary.map(|(rate, _)| rate).or(view.limits.rate);
     let limits = Limits {
         concurrency: view.limits.concurrency,
@@ -52,7 +59,31 @@ fn describe(core: &CoreView<'_>, view: &QueueView, waiting_since: Option<i64>) -
         workers,
         has_no_registered_worker: workers.is_none(),
         limits,
-        timing: Timing { waiting_since, active_since, moved_at, ..Timing::default() },
+        timing,
         ..Queue::default()
+    }
+}
+
+fn sampled_job(job: &Job) -> SampledJob {
+    let mut ready_at = job.run_at;
+    // A parent becomes ready when its last child completes.
+    for step in &job.extra.timeline {
+        if matches!(step.state, EngineState::Waiting | EngineState::Prioritized) && !job.depends_on().is_empty() {
+            ready_at = ready_at.max(step.at);
+        }
+    }
+    SampledJob {
+        id: job.id.to_string(),
+        state: match job.state {
+            StoredState::Active => SampledState::Active,
+            StoredState::Completed => SampledState::Finished,
+            _ => SampledState::Waiting,
+        },
+        added_at: job.created_at.0,
+        ready_at: ready_at.0,
+        started_at: job.started_at.map(|at| at.0),
+        stalls: job.stall_count.into(),
+        priority: job.priority.into(),
+        is_lifo: job.lifo,
     }
 }

@@ -120,7 +120,12 @@ impl Database {
             rows.extend(page.rows.into_iter().filter(is_wanted));
         }
         let mut omissions = pages.omissions();
-        omissions.retain(|omission| !matches!(omission, Omission::UncheckedJobIds { .. } | Omission::WrongType { .. }));
+        omissions.retain(|omission| {
+            !matches!(
+                omission,
+                Omission::UncheckedJobIds { .. } | Omission::JobIdLimit { .. } | Omission::WrongType { .. }
+            )
+        });
         incomplete_note(&omissions, noun).map_or(Ok(rows), |note| Err(Error::new(ErrorKind::Other, note)))
     }
 }

@@ -1,7 +1,7 @@
 //! Decides when the cached view of the Redis databases is updated.
 //!
 //! A request or an alert check first reads what has been committed since the last update, so an idle server is never read. Only while
-//! traffic continues are large updates spaced out, so that they take little time from clients.
+//! heavy traffic continues are large updates spaced out, so that they take little time from clients.
 
 use super::LocalServer;
 use crate::query::core_access::{broker_error, read_core};
@@ -19,16 +19,18 @@ use std::time::Duration;
 /// An update that reads more rows than this is followed by a pause for each of them.
 const CHEAP_ROWS: usize = 200;
 const PAUSE_PER_ROW: Duration = Duration::from_millis(2);
-/// Traffic has stopped if nothing is committed for this long.
-const QUIET_TIME: Duration = Duration::from_millis(50);
+/// Traffic is measured for this long.
+const TRAFFIC_TIME: Duration = Duration::from_millis(50);
+/// With at most this many commits in that time, clients have no need of the server's spare time.
+const LIGHT_COMMITS: u64 = 10;
 /// A database with at most this many Redis keys is scanned at once, even during traffic.
 const SMALL_DATABASE_KEYS: usize = 2_000;
 /// A request waits for the whole scan of a quiet database with at most this many Redis keys.
 const AWAITED_SCAN_KEYS: usize = 50_000;
-/// The pause before unfinished work continues without a request: in a quiet database, and during traffic.
+/// The pause before unfinished work continues without a request: usually, and during heavy traffic.
 const QUIET_RETRY: Duration = Duration::from_millis(10);
 const BUSY_RETRY: Duration = Duration::from_secs(1);
-/// During traffic, a large scan pauses for this multiple of the time that its last page took.
+/// During heavy traffic, a large scan pauses for this multiple of the time that its last page took.
 const SCAN_PAUSE_FACTOR: u32 = 100;
 
 /// Identifies the state that an update has read.
@@ -36,6 +38,13 @@ const SCAN_PAUSE_FACTOR: u32 = 100;
 pub(super) struct Version {
     data: u64,
     changes: u64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Traffic {
+    None,
+    Light,
+    Heavy,
 }
 
 #[derive(Default)]
@@ -99,7 +108,7 @@ impl LocalServer {
                 return;
             }
             let may_wait = self.published().version.is_some_and(|seen| seen.data == self.version().data);
-            if may_wait && readers.paused_until > Some(Instant::now()) && !self.is_quiet().await {
+            if may_wait && readers.paused_until > Some(Instant::now()) && self.traffic().await == Traffic::Heavy {
                 return self.retry_after(readers, BUSY_RETRY);
             }
             readers.updated_at = Some(Instant::now());
@@ -127,10 +136,15 @@ impl LocalServer {
         })
     }
 
-    async fn is_quiet(&self) -> bool {
+    async fn traffic(&self) -> Traffic {
         let before = self.version();
-        sleep(QUIET_TIME).await;
-        self.version() == before
+        sleep(TRAFFIC_TIME).await;
+        let after = self.version();
+        match after.changes.wrapping_sub(before.changes) {
+            _ if after == before => Traffic::None,
+            0..=LIGHT_COMMITS => Traffic::Light,
+            _ => Traffic::Heavy,
+        }
     }
 
     fn retry_after(&self, readers: &mut Readers, pause: Duration) {
@@ -187,21 +201,26 @@ impl LocalServer {
 
     /// Continues a scan of all keys. Returns the pause before the rest, if any remains.
     async fn scan(&self, open: &mut Reader) -> Result<Option<Duration>, ApiError> {
-        let (started, mut quiet_version) = (Instant::now(), None);
+        let started = Instant::now();
+        let mut quiet_version = None;
         while open.reader.is_scan_pending() {
+            let mut is_awaited = open.key_count <= AWAITED_SCAN_KEYS;
             if open.key_count > SMALL_DATABASE_KEYS && quiet_version != Some(self.version()) {
-                if !self.is_quiet().await {
-                    let now = Instant::now();
-                    if open.scan_paused_until <= now {
-                        open.reader.scan_page().await?;
-                        open.scan_paused_until = now + now.elapsed() * SCAN_PAUSE_FACTOR;
+                match self.traffic().await {
+                    Traffic::None => quiet_version = Some(self.version()),
+                    Traffic::Light => is_awaited = false,
+                    Traffic::Heavy => {
+                        let now = Instant::now();
+                        if open.scan_paused_until <= now {
+                            open.reader.scan_page().await?;
+                            open.scan_paused_until = now + now.elapsed() * SCAN_PAUSE_FACTOR;
+                        }
+                        return Ok(Some(BUSY_RETRY));
                     }
-                    return Ok(Some(BUSY_RETRY));
                 }
-                quiet_version = Some(self.version());
             }
             open.reader.scan_page().await?;
-            if open.key_count > AWAITED_SCAN_KEYS && started.elapsed() > REMOTE_POLL_TIME_MAX {
+            if !is_awaited && started.elapsed() > REMOTE_POLL_TIME_MAX {
                 return Ok(Some(QUIET_RETRY));
             }
         }

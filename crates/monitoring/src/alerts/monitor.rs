@@ -57,10 +57,16 @@ impl QueueMetrics {
     /// Takes the metrics that follow from a queue's counts and its diagnosis.
     pub fn of(id: String, queue: &Queue, now: i64) -> QueueMetrics {
         let (health, reported) = (queue.health(now, None), |state| queue.counts.get(&state).copied());
+        let is_interrupted = queue.timing.is_abandoned || health.status == QueueStatus::Stalling;
+        let ready = match health.status {
+            QueueStatus::Paused => 0,
+            _ if is_interrupted => queue.ready(now).max(1),
+            _ => queue.ready(now),
+        };
         QueueMetrics {
             queue: id,
             waiting: reported(JobState::Waiting).and(reported(JobState::Prioritized)).map(|_| queue.waiting()),
-            ready: if health.status == QueueStatus::Paused { 0 } else { queue.ready(now) },
+            ready,
             held_up: health.held_up_since.and_then(|since| Some((since, explain(queue, health.status, now)?))),
             has_worker: health.status != QueueStatus::NoWorkers,
             pulled: queue.count(JobState::Completed) + queue.count(JobState::Failed),

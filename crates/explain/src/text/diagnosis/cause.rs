@@ -2,7 +2,7 @@
 
 use crate::text::diagnosis::{Context, job};
 use crate::text::key::{assumption, doubt, expiry, is_unused_id, millis, unused_id_note};
-use crate::text::queue_health::{self, owner_age, owner_obstacle};
+use crate::text::queue_health::{self, owner_age, owner_obstacle, stalls_sentence};
 use crate::text::versions;
 use crate::text::words::{ago, capitalize, code, duration, plural};
 use onceover_backend::trace::Feature;
@@ -67,6 +67,7 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
         owner_age(key).or_else(|| due(key, owner)),
         owner.blocked_by.as_ref().map(|blocker| blocked(key, blocker)),
         worker(key, owner, context.system).map(str::to_owned),
+        (owner.stalls > 0 && owner.state != JobState::Completed).then(|| stalls_sentence(owner.stalls, owner.state)),
         context.owner_queue.and_then(|queue| queue_state(key, queue)),
         key.has_deferred_add.then(|| "A deferred add is stored with the key.".to_owned()),
         duplicates(key),

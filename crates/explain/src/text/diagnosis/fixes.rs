@@ -87,6 +87,7 @@ fn safer_fix(key: &Key, context: Context<'_>) -> &'static str {
         Some(QueueStatus::Paused | QueueStatus::PartlyResumed) => "It is safer to resume the queue. ",
         Some(QueueStatus::NoWorkers) => "It is safer to start a worker. ",
         Some(QueueStatus::NotMoving | QueueStatus::LongRunning) => "It is safer to restart the workers. ",
+        Some(QueueStatus::Overtaken) => "It is safer to let the job run. ",
         None if key.doubt().is_none() && is_due_later(key) => "No action is needed if the delay is intended. ",
         _ => "",
     }

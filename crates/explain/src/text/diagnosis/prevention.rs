@@ -71,9 +71,10 @@ fn retained(owner: &Owner, system: System) -> Vec<Prevention> {
         format!("Use a key instead of `jobId`. A key without a TTL is released when its job finishes. {COST}{version}"),
         format!("{}: {{ id }}", key_option(system)),
     );
-    let keep_last = (system == System::BullMq).then(|| change(
-format!("To run again after an add that arrives while the job runs, defer that add. Only the last such add is kept, and one that arrives while the job waits is still discarded.{}", versions::needs(system, Feature::KeepLast)),
-"deduplication: { id, keepLastIfActive: true }"));
+    let keep_last = (system == System::BullMq).then(|| {
+const TEXT: &str = "To run again after an add that arrives while the job runs, defer that add. Only the last such add is kept, and one that arrives while the job waits is still discarded.";
+change(format!("{TEXT}{}", versions::needs(system, Feature::KeepLast)), "deduplication: { id, keepLastIfActive: true }")
+});
     let with_keys = |remove| [remove, use_key].into_iter().chain(keep_last).collect();
     match owner.state {
         JobState::Failed => with_keys(change(
@@ -133,15 +134,15 @@ fn blocked(key: &Key, owner: &Owner, blocker: &Blocker, system: System) -> Vec<P
         } else {
             ""
         };
-        changes.push(match holds_id { false => change(
-                format!("Set this option on {scope}, so that the parent fails with it."),
-                "failParentOnFailure: true",
-            ),
+        if holds_id {
             // A failed parent would keep its ID.
-            true => change( format!("Set the first option on {scope}, so that the parent fails with it. Set the second on the parent, which frees its ID.{version}"),
-                "failParentOnFailure: true, removeOnFail: true",
-            ),
-        });
+            let parent = "Set the second on the parent, which frees its ID.";
+            let text = format!("Set the first option on {scope}, so that the parent fails with it. {parent}{version}");
+            changes.push(change(text, "failParentOnFailure: true, removeOnFail: true"));
+        } else {
+            let text = format!("Set this option on {scope}, so that the parent fails with it.");
+            changes.push(change(text, "failParentOnFailure: true"));
+        }
     }
     match key.kind {
         // A TTL would not free the job ID.

@@ -1,0 +1,65 @@
+// Generates a random program and its mishap from a seed. Nothing here depends on how Onceover diagnoses a queue.
+'use strict';
+
+const SECOND = 1000;
+const MINUTE = 60 * SECOND;
+const LIBRARIES = ['bullmq5', 'bullmq6', 'bull3', 'bull4', 'bunqueue'];
+
+function randomFrom(seed) {
+  let state = Math.imul(seed, 0x9e3779b1) | 1;
+  return () => {
+    state ^= state << 13;
+    state ^= state >>> 17;
+    state ^= state << 5;
+    return (Math.imul(state, 0x85ebca6b) >>> 0) / 2 ** 32;
+  };
+}
+
+function generate(seed) {
+  const random = randomFrom(seed);
+  const pick = (...choices) => choices[Math.floor(random() * choices.length)];
+  const library = LIBRARIES[seed % LIBRARIES.length];
+  const isBullMq = library.startsWith('bullmq');
+  const isOnRedis = library !== 'bunqueue';
+  const only = (condition, ...choices) => (condition ? choices : []);
+  const scenario = {
+    library,
+    every: pick(0.5, 1, 1, 2, 4, 20) * MINUTE,
+    burst: pick(0, 0, 0, 25),
+    takes: pick(30, 60, 60, 180) * SECOND,
+    concurrency: pick(1, 3, 3),
+    removeOnComplete: pick(false, true, ...only(isOnRedis, 5)),
+    removeOnFail: pick(false, false, true),
+    order: pick('fifo', 'fifo', 'fifo', 'fifo', 'some-priority', 'priorities', 'lifo', 'some-lifo'),
+    delay: pick(0, 0, 0, 30 * SECOND, 20 * MINUTE),
+    failures: pick(0, 0, 0.3, 0.6),
+    backoff: pick(0, 30 * SECOND, 20 * MINUTE),
+    limit: pick(null, null, null, ...only(library !== 'bull3' && library !== 'bull4', 'rate', 'concurrency'), ...only(isBullMq, 'daily limiter', 'tight limiter')),
+    maxStalledCount: pick(1, 1e6),
+    identity: pick(null, null, null, 'jobId', ...only(library !== 'bull3', 'key', 'key with TTL')),
+    hasFlows: pick(false, false, false, !library.startsWith('bull') || isBullMq),
+    schedule: pick(null, null, null, ...only(library !== 'bullmq6', 'repeat'), ...only(isBullMq, 'scheduler')),
+    scheduleLimit: pick(undefined, 3),
+    registers: pick(true, false),
+    mishap: pick(
+      ...['none', 'none', 'none', 'restarts', 'restarts', 'crashes', 'exits', 'stops fetching', 'hangs', 'one job hangs', 'paused'],
+      ...only(isOnRedis, 'loses locks', 'one job loses locks', 'job deleted', 'delayed jobs deleted'),
+    ),
+    before: pick(6, 25, 40) * MINUTE,
+    outage: pick(30, 60) * SECOND,
+    trimsEvents: isBullMq && pick(false, false, false, true),
+    hidesClients: isOnRedis && pick(false, false, false, true),
+  };
+  return { scenario, random };
+}
+
+/** Returns the options of one add that change the order of jobs. */
+function chooseOrder(order, random) {
+  const chance = random();
+  if (order === 'lifo' || (order === 'some-lifo' && chance < 0.7)) return { lifo: true };
+  if (order === 'some-priority' && chance < 0.25) return { priority: 1 };
+  if (order === 'priorities') return { priority: chance < 0.5 ? 1 : 5 };
+  return {};
+}
+
+module.exports = { MINUTE, SECOND, chooseOrder, generate };
