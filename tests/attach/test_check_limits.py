@@ -159,6 +159,13 @@ def test_job_that_failed_for_a_stall(redis, bullmq):
     same(queue("take"), "order-1")
 
 
+def test_a_retried_job_gets_the_restart_time(redis, bullmq):
+    queue = Queue(redis, bullmq, "mail")
+    queue.run("fail", jobId="order-1", timestamp=round(time.time() * 1000) - HOUR)
+    rows("retry", redis.url, "--queue", "mail", "order-1", "--yes")
+    same(run_check("queues", redis.url)[0], 0)
+
+
 def test_schedule_with_a_later_job(redis):
     """some BullMQ versions add the next job without updating the schedule, or under an ID without the schedule's"""
     make_queues(redis, 1)

@@ -51,7 +51,8 @@ class OnRedis {
   /** Returns the IDs of the deleted jobs. */
   async deleteDelayed() {
     const ids = await this.redis.zrange(this.key('delayed'), 0, -1);
-    await this.redis.del(this.key('delayed'), ...ids.map(id => this.key(id)));
+    for (const id of ids) await this.deleteJob(id);
+    if (!this.scenario.leavesIds) await this.redis.del(this.key('delayed'));
     return ids;
   }
 

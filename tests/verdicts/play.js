@@ -11,6 +11,7 @@ const { MINUTE } = require('./scenario');
 const { CHECK_AT, STEP, World } = require('./world');
 
 const END_AT = CHECK_AT + 60 * MINUTE;
+const DAY = 24 * 60 * MINUTE;
 const FIX_ROUNDS = 4;
 const FIX_TIME = 25 * MINUTE;
 const [program, port, url, firstSeed, count] = process.argv.slice(2);
@@ -96,7 +97,7 @@ function result(world, command, { truth, codes }, { code, out, said }) {
 }
 
 async function main() {
-  const startedAt = Math.floor(Date.now() / MINUTE) * MINUTE;
+  const startedAt = Math.floor(Date.now() / DAY) * DAY;
   await post('reset', { now: startedAt, frozen: true });
   Date.now = () => startedAt + now;
   const proxy = await startProxy();

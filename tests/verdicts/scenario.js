@@ -33,7 +33,8 @@ function generate(seed) {
     order: pick('fifo', 'fifo', 'fifo', 'fifo', 'some-priority', 'priorities', 'lifo', 'some-lifo'),
     delay: pick(0, 0, 0, 30 * SECOND, 20 * MINUTE),
     failures: pick(0, 0, 0.3, 0.6),
-    backoff: pick(0, 30 * SECOND, 20 * MINUTE),
+    // With bunqueue's jitter, a longer backoff could end in different steps.
+    backoff: pick(0, 45 * SECOND, ...only(isOnRedis, 20 * MINUTE)),
     limit: pick(null, null, null, ...only(library !== 'bull3' && library !== 'bull4', 'rate', 'concurrency'), ...only(isBullMq, 'daily limiter', 'tight limiter')),
     maxStalledCount: pick(1, 1e6),
     identity: pick(null, null, null, 'jobId', ...only(library !== 'bull3', 'key', 'key with TTL')),
@@ -46,6 +47,7 @@ function generate(seed) {
       ...only(isOnRedis, 'loses locks', 'one job loses locks', 'job deleted', 'delayed jobs deleted'),
     ),
     before: pick(6, 25, 40) * MINUTE,
+    leavesIds: pick(false, true),
     outage: pick(30, 60) * SECOND,
     trimsEvents: isBullMq && pick(false, false, false, true),
     hidesClients: isOnRedis && pick(false, false, false, true),

@@ -102,7 +102,7 @@ pub(crate) struct QueuesArgs {
     /// Exit with code 3 if work is not moving, or 1 if the check was incomplete
     #[arg(long)]
     check: bool,
-    /// How long a job may run, or wait in a queue that starts no jobs [default: 15m]
+    /// How long a job may run, keep stalling, or wait without getting a turn [default: 15m]
     #[arg(long, value_name = "DURATION")]
     max_wait: Option<String>,
     #[command(flatten)]

@@ -38,7 +38,7 @@ pub enum QueueStatus {
 pub enum Gap {
     /// A read failed.
     Unread,
-    /// The sampled waiting jobs no longer exist, so their wait is unknown.
+    /// The sampled waiting or active jobs no longer exist, so their times are unknown.
     GoneJobs,
     /// See [`Timing::unrecorded_until`](crate::Timing::unrecorded_until).
     History,
@@ -149,11 +149,14 @@ impl Queue {
         if self.stranded > 0 {
             return QueueHealth::stuck(QueueStatus::PartlyResumed, held_up_since);
         }
-        if self.lacks_worker(clock) {
+        let stalling_since = clock.too_long(timing.stalling.as_ref().map(|job| job.added_at));
+        // A stalling job also has an expired lock for part of the time.
+        let may_have_worker = self.workers.is_none() && timing.is_abandoned && stalling_since.is_some();
+        if self.lacks_worker(clock) && !may_have_worker {
             return self.health_without_worker(clock);
         }
-        if let Some(since) = clock.too_long(timing.stalling.as_ref().map(|job| job.added_at)) {
-            return QueueHealth::stuck(QueueStatus::Stalling, Some(since));
+        if stalling_since.is_some() {
+            return QueueHealth::stuck(QueueStatus::Stalling, stalling_since);
         }
         if clock.too_long(timing.active_since).is_some() {
             return QueueHealth::stuck(QueueStatus::LongRunning, held_up_since);
@@ -169,7 +172,9 @@ impl Queue {
         if timing.is_incomplete || lacks_count {
             return QueueHealth::unknown(Gap::Unread, None);
         }
-        if self.waiting() > 0 && timing.waiting_since.is_none() && timing.gone.is_some() {
+        let lacks_times = (self.waiting() > 0 && timing.waiting_since.is_none())
+            || (self.count(JobState::Active) > 0 && timing.active_since.is_none());
+        if lacks_times && timing.gone.is_some() {
             return QueueHealth::unknown(Gap::GoneJobs, None);
         }
         let hides_workers = self.workers.is_none() && !self.has_no_registered_worker;

@@ -18,6 +18,8 @@ pub struct Timing {
     pub overdue: u64,
     /// When the oldest active job started.
     pub active_since: Option<i64>,
+    /// That job's ID, and whether its lock has expired.
+    pub oldest_active: Option<(String, bool)>,
     /// When a job was last seen to start or finish.
     pub moved_at: Option<i64>,
     /// Until this time, jobs may have run without leaving a record.
@@ -96,7 +98,10 @@ impl Timing {
                 SampledState::Finished => continue,
                 SampledState::Waiting => self.waiting_since = earliest(self.waiting_since, Some(job.ready_at)),
                 SampledState::Active | SampledState::Abandoned => {
-                    self.active_since = earliest(self.active_since, job.started_at);
+                    if self.active_since.is_none() || job.started_at < self.active_since {
+                        self.active_since = job.started_at;
+                        self.oldest_active = Some((job.id.clone(), job.state == SampledState::Abandoned));
+                    }
                     self.moved_at = self.moved_at.max(job.started_at);
                 }
             }

@@ -81,15 +81,14 @@ async fn read_batch(
         if let Some(schedule) = &schedule {
             follow_ups.cmd("ZSCORE").arg(keyspace.key("repeat")).arg(schedule);
         }
-        let has_failed_after_stall =
-            job.state == JobState::Failed && field(4).or_else(|| field(5)).is_some_and(|stalls| stalls != "0");
+
         let found = JobLinks {
             is_locked: number(&responses[1]) == Some(1),
             is_in_flow: parent.is_some() || has_children,
             owns_children: has_children,
             is_scheduled: schedule.is_some() || job.id.starts_with("repeat:"),
             is_in_group: field(2).is_some(),
-            consequences: Vec::from_iter(has_failed_after_stall.then_some(Consequence::MayHaveSucceeded)),
+            consequences: Vec::from_iter(stall_consequence(job, field(4).or_else(|| field(5)))),
             ..JobLinks::default()
         };
         links.push((found, parent, schedule));
@@ -126,6 +125,11 @@ async fn read_batch(
         read_replaceable(conn, keyspace, jobs, &mut links).await?;
     }
     Ok(links)
+}
+
+fn stall_consequence(job: &Job, stalls: Option<String>) -> Option<Consequence> {
+    (job.state == JobState::Failed && stalls.is_some_and(|stalls| stalls != "0"))
+        .then_some(Consequence::MayHaveSucceeded)
 }
 
 /// Reads the options that decide whether a replay is a duplicate, and what it can delete.

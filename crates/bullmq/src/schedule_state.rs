@@ -79,6 +79,7 @@ impl Chain {
             (Some(false), Some(false), _) if self.has_template || has_run != Some(true) => {
                 ScheduleState::Stopped(StopCause::Missing)
             }
+            (Some(false), Some(false), _) => ScheduleState::Unknown,
             (_, _, Some(true)) => ScheduleState::Finished,
             (_, _, Some(false)) => ScheduleState::Stopped(StopCause::Missing),
             (_, _, None) => ScheduleState::Unknown,
@@ -142,9 +143,11 @@ pub async fn judge(
     chains: &mut [Chain],
 ) -> Result<(), Error> {
     let (mut suspects, mut jobs): (Vec<&mut Chain>, Vec<Key>) = (chains.iter_mut().collect(), Vec::new());
+    let mut existing = Vec::new();
     for pause in [Duration::ZERO, CONFIRMATION_PAUSE] {
         tokio::time::sleep(pause).await;
-        jobs = owners::read_job_ids(conn, waiting, keyspace, &existing_ids(conn, keyspace, &suspects).await?).await?;
+        existing = existing_ids(conn, keyspace, &suspects).await?;
+        jobs = owners::read_job_ids(conn, waiting, keyspace, &existing).await?;
         suspects.retain(|chain| next_job(chain, &jobs).is_none_or(|job| !job.state.is_unfinished()));
         if suspects.is_empty() {
             return Ok(());
@@ -165,6 +168,8 @@ pub async fn judge(
                 let record = fields::read(conn, &[keyspace.key(&job.id)], selection).await?.pop().unwrap_or_default();
                 chain.with_job(job, &record.text("opts").and_then(|json| json.parse().ok()).unwrap_or_default(), now)
             }
+            // A worker has run the empty remains of a deleted job, which add no other.
+            None if chain.ids.iter().any(|id| existing.contains(id)) => chain.without_job(Some(false), now),
             None => chain.without_job(chain.has_run(&events), now),
         };
         let may_have_successor =

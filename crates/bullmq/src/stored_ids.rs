@@ -24,6 +24,7 @@ const GROWTH: usize = 4;
 const ENTRY_BYTES: usize = 32;
 /// With [`JobIdScope::Limited`], the custom IDs per set whose jobs are read, and the ambiguous ones whose options are read.
 const LISTED_MAX: usize = 1_000;
+const AMBIGUOUS_MAX: usize = 500;
 
 /// A job's score and ID. The score of a failed job is the time of its failure.
 type Entry = (i64, String);
@@ -64,7 +65,7 @@ pub async fn open(
         position: 0,
         page_size: PAGE_MIN,
         listed: scope.limit(log, queue.queue(), state, LISTED_MAX),
-        ambiguous: scope.limit(log, queue.queue(), state, LISTED_MAX),
+        ambiguous: scope.limit(log, queue.queue(), state, AMBIGUOUS_MAX),
         is_at_end: false,
     };
     Ok(sets().zip(responses).filter(|(_, exists)| number(exists) == Some(1)).map(|(set, _)| cursor(set)).collect())

@@ -128,9 +128,7 @@ pub async fn list(backend: &AllQueues, options: &KeysOptions) -> Result<u8, Erro
             // The list is complete either way, so a failed read only leaves out a warning.
             explain_queues(backend, &keys, EXPLAINED_QUEUES_MAX).await.ok();
         }
-        // An empty list of stuck rows must not pass for an all-clear.
-        let is_complete = pages.has_all_keys() && !(stuck_only && pages.has_reached_job_id_limit());
-        return Ok(if is_complete { 0 } else { code });
+        return Ok(if pages.has_all_keys(stuck_only) { 0 } else { code });
     }
     if !json
         && !skips_job_ids

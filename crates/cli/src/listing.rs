@@ -103,13 +103,16 @@ impl<'a, T> Listing<'a, T> {
         [self.own_omissions.clone(), self.pages.omissions(), Vec::from_iter(undecided)].concat()
     }
 
-    /// Returns whether the list has all the keys that the user may read, although it may lack job IDs.
-    pub fn has_all_keys(&self) -> bool {
-        let is_harmless = |omission: &_| {
+    /// Returns whether the list has all the keys that the user may read, although it may lack job IDs. A list of stuck rows must not
+    /// stop at the limit on those, because an empty one would pass for an all-clear.
+    pub fn has_all_keys(&self, is_stuck_only: bool) -> bool {
+        let is_harmless = |omission: &Omission| {
+            if matches!(omission, &Omission::JobIdLimit { .. }) {
+                return !is_stuck_only;
+            }
             matches!(
                 omission,
                 Omission::UncheckedJobIds { .. }
-                    | Omission::JobIdLimit { .. }
                     | Omission::ForbiddenQueues { .. }
                     | Omission::WrongType { .. }
                     | Omission::Outdated
@@ -117,10 +120,6 @@ impl<'a, T> Listing<'a, T> {
             )
         };
         self.omissions().iter().all(is_harmless)
-    }
-
-    pub fn has_reached_job_id_limit(&self) -> bool {
-        self.omissions().iter().any(|omission| matches!(omission, Omission::JobIdLimit { .. }))
     }
 
     /// Returns whether the rows may differ from the primary's.

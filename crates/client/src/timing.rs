@@ -44,7 +44,7 @@ impl Client {
                     timing.moved_at.max(parse::timestamp(&response["data"]["meta"]["prevTS"]).filter(|at| *at > 0));
             }
         }
-        timing.has_never_run = timing.moved_at.is_none();
+        timing.has_never_run = timing.moved_at.is_none() && jobs.iter().all(|job| job.started_at.is_none());
         Ok(timing)
     }
 
@@ -74,12 +74,10 @@ impl Client {
 fn sampled_job(job: &Value) -> Option<SampledJob> {
     let time = |field| parse::timestamp(&job[field]);
     let mut ready_at = time("runAt")?;
-    // A parent becomes ready when its last child completes.
-    if job["dependsOn"].as_array().is_some_and(|children| !children.is_empty()) {
-        for step in job["timeline"].as_array().into_iter().flatten() {
-            if step["state"] == "waiting" || step["state"] == "prioritized" {
-                ready_at = ready_at.max(parse::timestamp(&step["timestamp"]).unwrap_or(ready_at));
-            }
+    // A job becomes ready again when its last child completes, or its worker disconnects.
+    for step in job["timeline"].as_array().into_iter().flatten().skip(1) {
+        if step["state"] == "waiting" || step["state"] == "prioritized" {
+            ready_at = ready_at.max(parse::timestamp(&step["timestamp"]).unwrap_or(ready_at));
         }
     }
     Some(SampledJob {
@@ -91,9 +89,14 @@ fn sampled_job(job: &Value) -> Option<SampledJob> {
         },
         added_at: time("createdAt")?,
         ready_at,
-        started_at: time("startedAt"),
+        started_at: time("startedAt").or_else(|| last_start(job)),
         stalls: job["stallCount"].as_u64().unwrap_or(0),
         priority: job["priority"].as_i64().unwrap_or(0),
         is_lifo: job["lifo"] == true,
     })
+}
+
+fn last_start(job: &Value) -> Option<i64> {
+    let step = job["timeline"].as_array()?.iter().rfind(|step| step["state"] == "active")?;
+    parse::timestamp(&step["timestamp"])
 }

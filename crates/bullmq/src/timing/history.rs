@@ -28,8 +28,9 @@ pub async fn complete(conn: &Connection, reading: &mut Reading, sample: &mut Sam
     } else if events.is_whole {
         timing.has_never_run = !has_finished_jobs && sample.jobs.iter().all(|job| job.started_at.is_none());
     } else if !events.covers(since) {
+        let is_retried = sample.retried.contains(&oldest.id);
         let options = read_options(conn, &keyspace, &[oldest]).await?.pop().unwrap_or_default();
-        if !is_retained(&options) {
+        if is_retried || !is_retained(&options) {
             timing.unrecorded_until = Some(events.entries.first().map_or(reading.at, Entry::at));
         }
     }

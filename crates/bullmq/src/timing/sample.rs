@@ -8,7 +8,8 @@ use crate::value::{list, number, scored, text};
 use onceover_backend::{Error, JobState, SampledJob, SampledState, Timing};
 use redis::{Cmd, Pipeline, Value, cmd};
 
-const FIELDS: [&str; 6] = ["timestamp", "delay", "processedOn", "priority", "stc", "stalledCounter"];
+const FIELDS: [&str; 8] =
+    ["timestamp", "delay", "processedOn", "priority", "stc", "stalledCounter", "ats", "attemptsMade"];
 /// The collections of ready jobs, in the order in which workers take them.
 pub const READY_LISTS: [&str; 3] = ["wait", "paused", "prioritized"];
 
@@ -19,6 +20,8 @@ pub struct Sample {
     pub jobs: Vec<SampledJob>,
     /// The IDs that have no job.
     pub gone: Vec<String>,
+    /// The waiting jobs that have been attempted, but have no start time. A manual retry deletes that time.
+    pub retried: Vec<String>,
 }
 
 impl Sample {
@@ -168,7 +171,13 @@ pub async fn read_jobs(
         }
         let reading = &mut *readings[index];
         match parse_job(reading, &id, state, &fields) {
-            Some(job) => samples[index].jobs.push(job),
+            Some(job) => {
+                let [.., started, made] = parse_fields(&fields);
+                let is_attempted = started.max(made) > Some(0);
+                reading.queue.timing.has_never_run &= !is_attempted && job.started_at.is_none();
+                samples[index].retried.extend((is_attempted && job.started_at.is_none()).then_some(id));
+                samples[index].jobs.push(job);
+            }
             None if state == SampledState::Finished => {}
             None if list(&fields).first() == Some(&Value::Nil) => samples[index].gone.push(id),
             None => reading.queue.timing.is_incomplete = true,
@@ -177,10 +186,13 @@ pub async fn read_jobs(
     Ok(samples)
 }
 
+fn parse_fields(fields: &Value) -> [Option<i64>; FIELDS.len()] {
+    std::array::from_fn(|index| Some(text(list(fields).get(index)?)?.parse::<f64>().ok()? as i64))
+}
+
 /// Returns `None` if the job has no times.
 fn parse_job(reading: &Reading, id: &str, mut state: SampledState, fields: &Value) -> Option<SampledJob> {
-    let [added_at, delay, mut started_at, priority, stalls, old_stalls] =
-        std::array::from_fn(|index| Some(text(list(fields).get(index)?)?.parse::<f64>().ok()? as i64));
+    let [added_at, delay, mut started_at, priority, stalls, old_stalls, ..] = parse_fields(fields);
     let added_at = added_at?;
     // A job that was promoted early may still have its delay.
     let due_at = delay.map(|delay| added_at.saturating_add(delay)).filter(|at| *at <= reading.at);

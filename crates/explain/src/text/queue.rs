@@ -86,7 +86,7 @@ pub fn schedule_note(subject: &str, state: &ScheduleState) -> Option<String> {
             code(job)
         ),
         ScheduleState::Unknown => format!(
-            "{subject} has ended or stopped. Its last job no longer exists, so Onceover cannot tell which. If the schedule has reached its limit, remove it. Otherwise, add the schedule again from your application."
+            "{subject} has ended or stopped. Its last job no longer exists, so Onceover cannot tell which. If the schedule has reached its limit, remove it in your application. Otherwise, add the schedule again."
         ),
     })
 }

@@ -11,7 +11,7 @@ pub const PAUSED: &str = "The queue is paused. Resume it to let its jobs run.";
 pub const NO_WORKERS: &str = "Onceover found no worker for the queue. Start a worker.";
 
 pub const UNRECORDED_RUNS: &str =
-    "Cannot tell when a job last ran, because completed jobs are removed and the queue has no events from that time.";
+    "Cannot tell when a job last ran, because the queue has neither that job's times nor its events.";
 
 /// Returns a few words for a list of queues, or `None` if there is nothing to report.
 pub fn label(status: QueueStatus) -> Option<&'static str> {
@@ -47,9 +47,10 @@ pub fn explain(queue: &Queue, status: QueueStatus, now: i64) -> Option<String> {
             plural(queue.stranded, "job")
         ),
         QueueStatus::NoWorkers if queue.timing.is_abandoned => {
-            format!("The lock of an active job has expired. {NO_WORKERS}")
-        }
-        QueueStatus::NoWorkers => NO_WORKERS.to_owned(),
+let advice = if queue.workers.is_some() { NO_WORKERS } else { "Check that a worker is running." };
+format!("The lock of job {} has expired. {advice}", code(&queue.timing.oldest_active.as_ref()?.0))
+}
+QueueStatus::NoWorkers => NO_WORKERS.to_owned(),
         QueueStatus::Stalling => {
             let job = queue.timing.stalling.as_ref()?;
             format!(
@@ -60,9 +61,13 @@ pub fn explain(queue: &Queue, status: QueueStatus, now: i64) -> Option<String> {
         }
         QueueStatus::Overtaken => overtaken(queue, queue.timing.overtaken.as_ref()?, now),
         QueueStatus::LongRunning => {
-            let advice =
-                if queue.workers == Some(0) { NO_WORKERS } else { "If its handler hangs, restart the worker." };
-            format!("A job in the queue has been active for {}. {advice}", elapsed(queue.timing.active_since?, now))
+            let (job, is_abandoned) = queue.timing.oldest_active.as_ref()?;
+let advice = match queue.workers {
+Some(0) => NO_WORKERS,
+_ if *is_abandoned => "Its lock has expired. Check that a worker runs the stall check, which requeues the job within about a minute.",
+_ => "If its handler hangs, restart the worker.",
+};
+format!("Job {} has been active for {}. {advice}", code(job), elapsed(queue.timing.active_since?, now))
         }
         // An entry without a job can use up a concurrency limit.
         QueueStatus::NotMoving | QueueStatus::Throttled(_) if is_blocked_by_gone_job(queue) => gone_job(queue)?,
@@ -81,13 +86,13 @@ pub fn explain(queue: &Queue, status: QueueStatus, now: i64) -> Option<String> {
             "Cannot tell whether the queue is moving, because some of its jobs or schedules could not be read."
                 .to_owned()
         }
-        QueueStatus::Unknown(Gap::GoneJobs) => gone_job(queue)?,
+        QueueStatus::Unknown(Gap::GoneJobs) => "Cannot tell whether the queue is moving.".to_owned(),
         QueueStatus::Unknown(Gap::History) => format!("{UNRECORDED_RUNS} Check that a worker is taking jobs."),
         QueueStatus::Unknown(Gap::Limiter) => {
-            format!("{} Check that a worker is taking jobs.", throttle_sentence(queue, now)?)
+            format!("{} Check that a worker is taking jobs. If the limit is intended, pass a longer `--max-wait` to the check.", throttle_sentence(queue, now)?)
         }
         QueueStatus::Unknown(Gap::Workers) => {
-            "No job is active, and the server does not report its workers. Check that one is running.".to_owned()
+            "No job is active, and the server does not report its workers. Check that a worker is running, and that Onceover may use `CLIENT LIST`.".to_owned()
         }
     })
 }
@@ -129,7 +134,7 @@ fn gone_job(queue: &Queue) -> Option<String> {
     let id = code(queue.timing.gone.as_ref()?);
     let effect = if is_blocked_by_gone_job(queue) { ", and it counts toward the concurrency limit" } else { "" };
     Some(format!(
-        "Job {id} no longer exists, but the queue still lists its ID{effect}. Remove the job to clear the ID."
+        "Job {id} no longer exists, but the queue still lists its ID{effect}. Remove the job to clear the ID, once no worker holds its lock."
     ))
 }
 

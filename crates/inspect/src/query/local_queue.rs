@@ -38,7 +38,7 @@ fn describe(core: &CoreView<'_>, view: &QueueView) -> Queue {
     if timing.waiting_since.is_some() {
         timing.moved_at = timing.moved_at.max(finished_at(false)).max(finished_at(true));
     }
-    timing.has_never_run = timing.moved_at.is_none();
+    timing.has_never_run = timing.moved_at.is_none() && jobs.iter().all(|job| job.started_at.is_none());
     let rate = view.limits.temporary.map(|(rate, _)| rate).or(view.limits.rate);
     let limits = Limits {
         concurrency: view.limits.concurrency,
@@ -66,10 +66,13 @@ fn describe(core: &CoreView<'_>, view: &QueueView) -> Queue {
 
 fn sampled_job(job: &Job) -> SampledJob {
     let mut ready_at = job.run_at;
-    // A parent becomes ready when its last child completes.
+    let mut started_at = job.started_at;
+    // A job becomes ready again when its last child completes, or its worker disconnects.
     for step in &job.extra.timeline {
-        if matches!(step.state, EngineState::Waiting | EngineState::Prioritized) && !job.depends_on().is_empty() {
-            ready_at = ready_at.max(step.at);
+        match step.state {
+            EngineState::Waiting | EngineState::Prioritized => ready_at = ready_at.max(step.at),
+            EngineState::Active => started_at = started_at.max(Some(step.at)),
+            _ => {}
         }
     }
     SampledJob {
@@ -81,7 +84,7 @@ fn sampled_job(job: &Job) -> SampledJob {
         },
         added_at: job.created_at.0,
         ready_at: ready_at.0,
-        started_at: job.started_at.map(|at| at.0),
+        started_at: started_at.map(|at| at.0),
         stalls: job.stall_count.into(),
         priority: job.priority.into(),
         is_lifo: job.lifo,

@@ -7,8 +7,8 @@ use crate::text::versions;
 use crate::text::words::{ago, capitalize, code, duration, plural};
 use onceover_backend::trace::Feature;
 use onceover_backend::{
-    AddKey, Blocker, Dedup, Doubt, JobState, Key, KeyKind, KeyOwner, MAX_WAIT_MS, Owner, Queue, Retention, StuckReason,
-    System, decide_duplicate,
+    AddKey, Blocker, Dedup, Doubt, JobState, Key, KeyKind, KeyOwner, MAX_WAIT_MS, Owner, Queue, QueueStatus, Retention,
+    StuckReason, System, decide_duplicate,
 };
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Millis;
@@ -102,7 +102,13 @@ fn worker(key: &Key, owner: &Owner, system: System) -> Option<&'static str> {
 
 /// Says what keeps a ready owner from starting or, after a long wait, when the queue last made progress.
 fn queue_state(key: &Key, queue: &Queue) -> Option<String> {
-    queue_health::explain(queue, owner_obstacle(key, queue)?, key.read_at).or_else(|| {
+    let mut status = owner_obstacle(key, queue)?;
+    let is_overtaken =
+        queue.timing.overtaken.as_ref().zip(key.owner.as_ref()).is_some_and(|(job, owner)| job.job == owner.id);
+    if status == QueueStatus::Ok && is_overtaken && owner_age(key).is_some() {
+        status = QueueStatus::Overtaken;
+    }
+    queue_health::explain(queue, status, key.read_at).or_else(|| {
         let moved_at = owner_age(key).and(queue.timing.moved_at)?;
         Some(format!(
             "A worker last started or finished a job in the queue {}.",

@@ -88,6 +88,9 @@ fn safer_fix(key: &Key, context: Context<'_>) -> &'static str {
         Some(QueueStatus::NoWorkers) => "It is safer to start a worker. ",
         Some(QueueStatus::NotMoving | QueueStatus::LongRunning) => "It is safer to restart the workers. ",
         Some(QueueStatus::Overtaken) => "It is safer to let the job run. ",
+        _ if key.owner.as_ref().is_some_and(|owner| owner.stalls > 1 && owner.state.is_unfinished()) => {
+            "It is safer to fix the cause of the stalls. "
+        }
         None if key.doubt().is_none() && is_due_later(key) => "No action is needed if the delay is intended. ",
         _ => "",
     }
