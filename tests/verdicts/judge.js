@@ -27,10 +27,12 @@ function snapshot(world) {
   return { open, hasWorker, leftAt, isRestartLate };
 }
 
-function lacksEvidence({ library, trimsEvents, hidesClients, removeOnComplete, limit, schedule }) {
+function lacksEvidence({ library, trimsEvents, hidesClients, removeOnComplete, limit, schedule, hasFlows }) {
   const lacksEvents = trimsEvents || library === 'bull3' || library === 'bull4';
   const lacksHistory = lacksEvents && (schedule ? removeOnComplete !== false : removeOnComplete === true);
-  return lacksHistory || hidesClients || limit?.endsWith('limiter') === true;
+  // Only a repeatable job's own options have its limit, and other jobs can push it out of the completed ones.
+  const lacksLimit = schedule === 'repeat' && library !== 'bunqueue' && (removeOnComplete === 5 || (removeOnComplete && hasFlows));
+  return lacksHistory || lacksLimit || hidesClients || limit?.endsWith('limiter') === true;
 }
 
 /** Returns the oldest job that will never finish and has waited for longer than the documented time. */
@@ -67,11 +69,12 @@ function judgeQueue(world, before) {
   if (job) return { truth: 'stuck', codes: failing, isFixed: () => job.attemptEndedAt > CHECK_AT || Boolean(job.outcome) };
   if (hasStoppedSchedule(world) && before.open.length < 3) {
     const hasEvents = scenario.library.startsWith('bullmq') && !scenario.trimsEvents;
-    return { truth: 'stuck', codes: hasEvents ? [3] : [1, 3], isFixed: () => world.tickTimes.length > ticks };
+    return { truth: 'stuck', codes: hasEvents ? failing : [1, 3], isFixed: () => world.tickTimes.length > ticks };
   }
   const isWorking = ['none', 'restarts'].includes(scenario.mishap) && !before.isRestartLate;
   const isInTime = before.open.every(({ job, readyAt }) => (job.attemptEndedAt ?? Infinity) - readyAt <= IN_TIME && job.attemptEndedAt > CHECK_AT);
-  if (isWorking && (isInTime || (scenario.order === 'fifo' && before.hasWorker))) return { truth: 'healthy', codes: passing };
+  const mayStarveTicks = scenario.schedule && scenario.order !== 'fifo';
+  if (isWorking && !mayStarveTicks && (isInTime || (scenario.order === 'fifo' && before.hasWorker))) return { truth: 'healthy', codes: passing };
   return { truth: 'unclear', codes: [0, 1, 3] };
 }
 

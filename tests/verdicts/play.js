@@ -21,7 +21,7 @@ const environment = { ...process.env, NO_COLOR: '1' };
 const ADVICE = [
   [/Start a worker|Check that|restart the worker|busy or hanging|raise the lock duration/, (world, now) => world.replaceWorker(now)],
   [/Add workers/, world => (world.concurrency = 30)],
-  [/Raise the limit/, (world, now) => world.driver.removeLimit().then(() => world.replaceWorker(now))],
+  [/raise the limit/, (world, now) => world.driver.removeLimit().then(() => world.replaceWorker(now))],
   [/add the schedule again/, world => world.driver.addSchedule()],
 ];
 

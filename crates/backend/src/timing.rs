@@ -50,7 +50,7 @@ pub struct Overtaken {
     pub job: String,
     pub priority: i64,
     pub ready_at: i64,
-    /// For how long later jobs have kept arriving ahead of it while no older one started.
+    /// For how long later jobs have kept arriving ahead of it while no older one with the same precedence started.
     pub for_ms: i64,
     /// The newest of those jobs.
     pub by_job: String,
@@ -102,9 +102,9 @@ impl Timing {
                         self.active_since = job.started_at;
                         self.oldest_active = Some((job.id.clone(), job.state == SampledState::Abandoned));
                     }
-                    self.moved_at = self.moved_at.max(job.started_at);
                 }
             }
+            self.moved_at = self.moved_at.max(job.started_at);
             if job.stalls >= STALLS_MIN && self.stalling.as_ref().is_none_or(|known| job.added_at < known.added_at) {
                 self.stalling = Some(Stalling { job: job.id.clone(), stalls: job.stalls, added_at: job.added_at });
             }
@@ -138,7 +138,10 @@ fn find_overtaken(jobs: &[SampledJob]) -> Option<Overtaken> {
         let mut since = job.ready_at;
         // A backlog that is being worked on is slow, but not stuck.
         for older in ahead {
-            if older.state != SampledState::Waiting && older.ready_at <= job.ready_at {
+            if older.state != SampledState::Waiting
+                && older.ready_at <= job.ready_at
+                && precedence(older, job).is_none()
+            {
                 since = since.max(older.started_at.unwrap_or(since));
             }
         }

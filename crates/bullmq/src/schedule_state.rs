@@ -8,10 +8,10 @@ use crate::keyspace::Keyspace;
 use crate::owners;
 use crate::recent_events::{self, RecentEvents};
 use crate::schedule_successor::Successors;
-use crate::value::{number, text};
+use crate::value::{number, scored, text};
 use crate::waiting::WaitingJobs;
 use onceover_backend::{Error, JobState, Key, Owner, Schedule, ScheduleState, StopCause};
-use redis::Pipeline;
+use redis::{Pipeline, cmd};
 use std::time::Duration;
 
 /// Time between the two reads that confirm that a schedule is not running. Repeatable jobs advance their schedule just before they
@@ -170,7 +170,11 @@ pub async fn judge(
             }
             // A worker has run the empty remains of a deleted job, which add no other.
             None if chain.ids.iter().any(|id| existing.contains(id)) => chain.without_job(Some(false), now),
-            None => chain.without_job(chain.has_run(&events), now),
+            None => {
+                let has_run = chain.has_run(&events);
+                let is_unclear = has_run == Some(true) && may_be_trimmed(conn, keyspace, next_at).await?;
+                chain.without_job(has_run.filter(|_| !is_unclear), now)
+            }
         };
         let may_have_successor =
             state.is_troubled() && !matches!(state, ScheduleState::Stopped(StopCause::Unlisted(_)));
@@ -182,6 +186,14 @@ pub async fn judge(
         chain.schedule.state = successor.unwrap_or(state);
     }
     Ok(())
+}
+
+/// Returns whether the retention options of later jobs can have removed a job that ran at this time. Otherwise its own options did, so
+/// it was not the empty remains of a deleted job.
+async fn may_be_trimmed(conn: &Connection, keyspace: &Keyspace, ran_at: i64) -> Result<bool, Error> {
+    let oldest =
+        conn.try_query_one(cmd("ZRANGE").arg(keyspace.key("completed")).arg(0).arg(0).arg("WITHSCORES")).await?;
+    Ok(scored(&oldest).first().is_some_and(|(finished_at, _)| *finished_at >= ran_at))
 }
 
 fn next_job<'a>(chain: &Chain, jobs: &'a [Key]) -> Option<&'a Owner> {

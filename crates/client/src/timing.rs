@@ -31,7 +31,7 @@ impl Client {
             }
         }
         let mut timing = Timing::default();
-        if queue.waiting() > 0 && queue.count(JobState::Active) > 0 {
+        if queue.waiting() > 0 {
             self.sample_order(queue, &mut jobs).await?;
         }
         timing.record(&jobs);
@@ -48,10 +48,10 @@ impl Client {
         Ok(timing)
     }
 
-    /// Adds the jobs that show whether later jobs keep going first, unless the active job is running in its turn.
+    /// Adds the jobs that show whether later jobs keep going first, and when the last one started, unless the jobs run in order.
     async fn sample_order(&self, queue: &Queue, jobs: &mut Vec<SampledJob>) -> Result<(), Error> {
-        let is_in_turn = jobs.first().is_none_or(|active| jobs.iter().all(|job| job.ready_at >= active.ready_at));
-        if is_in_turn {
+        let is_requeued = |job: &SampledJob| job.state == SampledState::Waiting && job.started_at.is_some();
+        if jobs.iter().all(|job| job.priority == 0 && !job.is_lifo && !is_requeued(job)) {
             return Ok(());
         }
         let name = &queue.name.name;

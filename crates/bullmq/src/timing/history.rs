@@ -50,14 +50,18 @@ fn is_retained(options: &Value) -> bool {
 /// Corrects the ready time of the jobs that have been delayed, retried or waiting for children since their add.
 pub fn record_returns(entries: &[Entry], jobs: &mut [SampledJob]) {
     for pair in entries.windows(2) {
-        let EventKind::Waiting { job: id } = &pair[1].kind else { continue };
-        if matches!(&pair[0].kind, EventKind::Added { job, .. } if job == id) {
-            continue;
-        }
+        let Some(id) = returned_job(pair) else { continue };
         for job in jobs.iter_mut().filter(|job| job.id == *id && job.state == SampledState::Waiting) {
             job.ready_at = job.ready_at.max(pair[1].at());
         }
     }
+}
+
+/// Returns the job that the second of two consecutive events makes ready, unless the first one added it.
+pub fn returned_job(pair: &[Entry]) -> Option<&String> {
+    let EventKind::Waiting { job: id } = &pair[1].kind else { return None };
+    let is_new = matches!(&pair[0].kind, EventKind::Added { job, .. } if job == id);
+    (!is_new).then_some(id)
 }
 
 /// Returns each job's options, which are null if they cannot be read.

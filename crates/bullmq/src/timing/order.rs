@@ -1,6 +1,6 @@
 //! Samples more jobs of a queue whose order differs from that of its adds, because a job in the middle of a list can then be the oldest.
 
-use super::history::{read_options, record_returns};
+use super::history::{read_options, record_returns, returned_job};
 use super::sample::{self, READY_LISTS, Sample, Target};
 use crate::connection::Connection;
 use crate::counts::Reading;
@@ -10,6 +10,7 @@ use crate::recent_events;
 use onceover_backend::{COMPLETED_SAMPLES, Error, SampledJob, SampledState, Timing};
 use redis::Pipeline;
 use serde_json::Value;
+use std::collections::HashSet;
 
 /// The evenly spaced jobs that are read from each list.
 const SPREAD_JOBS: u64 = 12;
@@ -18,7 +19,7 @@ const SPREAD_JOBS: u64 = 12;
 const TOLERANCE_MS: i64 = 1_000;
 
 pub async fn complete(conn: &Connection, reading: &mut Reading, sample: &mut Sample) -> Result<(), Error> {
-    if !may_be_out_of_order(sample) {
+    if reading.queue.workers == Some(0) || !may_be_out_of_order(sample) {
         return Ok(());
     }
     let keyspace = Keyspace::from(&reading.queue.name);
@@ -30,12 +31,9 @@ pub async fn complete(conn: &Connection, reading: &mut Reading, sample: &mut Sam
     let mut timing = Timing::default();
     timing.record(&jobs);
     if let Some(overtaken) = timing.overtaken.filter(|job| job.for_ms >= TOLERANCE_MS) {
-        let is_older_run = |entry: &Entry| older_run(entry, &overtaken.job).is_some();
-        let events =
-            recent_events::read(conn, &keyspace, |entry| is_older_run(entry) || entry.at() < overtaken.ready_at)
-                .await?;
+        let events = recent_events::read(conn, &keyspace, |entry| entry.at() < overtaken.ready_at).await?;
         record_returns(&events.entries, &mut jobs);
-        if let Some(run) = events.entries.iter().rev().find_map(|entry| older_run(entry, &overtaken.job)) {
+        if let Some(run) = last_older_run(&events.entries, &overtaken.job) {
             jobs.insert(0, SampledJob { ready_at: overtaken.ready_at, priority: overtaken.priority, ..run });
         }
     }
@@ -47,7 +45,7 @@ fn may_be_out_of_order(sample: &Sample) -> bool {
     let mut newest_ahead = i64::MIN;
     for job in &sample.jobs {
         if job.state == SampledState::Waiting {
-            let has_other_priority = job.priority != sample.jobs[0].priority && sample.has_running_job();
+            let has_other_priority = job.priority != sample.jobs[0].priority;
             if has_other_priority || newest_ahead.saturating_sub(job.ready_at) >= TOLERANCE_MS {
                 return true;
             }
@@ -110,14 +108,20 @@ fn apply_options(job: &mut SampledJob, options: &Value, now: i64) {
     job.ready_at = job.ready_at.max(due_at.min(now));
 }
 
-/// Returns the job of an event that starts one with a lower generated ID than `waiting`.
-fn older_run(entry: &Entry, waiting: &str) -> Option<SampledJob> {
-    let EventKind::Active { job } = &entry.kind else { return None };
-    let is_older = job.parse::<u64>().ok()? < waiting.parse().ok()?;
-    is_older.then(|| SampledJob {
-        id: job.clone(),
-        state: SampledState::Finished,
-        started_at: Some(entry.at()),
-        ..SampledJob::default()
-    })
+/// Returns the last job to start that has a lower generated ID than `waiting`. A job that was requeued is no longer older.
+fn last_older_run(entries: &[Entry], waiting: &str) -> Option<SampledJob> {
+    let waiting: u64 = waiting.parse().ok()?;
+    let mut requeued = HashSet::new();
+    let mut last = None;
+    for pair in entries.windows(2) {
+        requeued.extend(returned_job(pair));
+        if let EventKind::Active { job } = &pair[1].kind
+            && job.parse::<u64>().is_ok_and(|id| id < waiting)
+            && !requeued.contains(job)
+        {
+            last = Some((job.clone(), pair[1].at()));
+        }
+    }
+    let (id, at) = last?;
+    Some(SampledJob { id, state: SampledState::Finished, started_at: Some(at), ..SampledJob::default() })
 }

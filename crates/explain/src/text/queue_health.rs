@@ -116,10 +116,10 @@ fn overtaken(queue: &Queue, job: &Overtaken, now: i64) -> String {
         ),
     };
     let capacity = match queue.throttle() {
-        Some(Throttle::Rate(window)) if !window.is_exhausted => "Raise the limit in the workers' `limiter`",
-        Some(Throttle::Rate(_)) => "Raise the limit on the queue's rate",
-        Some(Throttle::Concurrency(_)) => "Raise the limit on the queue's concurrency",
-        None => "Add workers",
+        Some(Throttle::Concurrency(_)) => "Add workers and raise the limit on the queue's concurrency",
+        _ if queue.limits.rate.is_some() => "Add workers and raise the limit on the queue's rate",
+        _ if queue.limits.window.is_some() => "Add workers and raise the limit in their `limiter`",
+        _ => "Add workers",
     };
     format!("Job {} has been waiting for {}. {cause} {capacity}, or {fix}.", code(&job.job), elapsed(job.ready_at, now))
 }
