@@ -13,6 +13,9 @@ pub const NO_WORKERS: &str = "Onceover found no worker for the queue. Start a wo
 pub const UNRECORDED_RUNS: &str =
     "Cannot tell when a job last ran, because the queue has neither that job's times nor its events.";
 
+const AWAITS_STALL_CHECK: &str =
+    "Its lock has expired. Check that a worker runs the stall check, which requeues the job within about a minute.";
+
 /// Returns a few words for a list of queues, or `None` if there is nothing to report.
 pub fn label(status: QueueStatus) -> Option<&'static str> {
     Some(match status {
@@ -47,10 +50,10 @@ pub fn explain(queue: &Queue, status: QueueStatus, now: i64) -> Option<String> {
             plural(queue.stranded, "job")
         ),
         QueueStatus::NoWorkers if queue.timing.is_abandoned => {
-let advice = if queue.workers.is_some() { NO_WORKERS } else { "Check that a worker is running." };
-format!("The lock of job {} has expired. {advice}", code(&queue.timing.oldest_active.as_ref()?.0))
-}
-QueueStatus::NoWorkers => NO_WORKERS.to_owned(),
+            let advice = if queue.workers.is_some() { NO_WORKERS } else { "Check that a worker is running." };
+            format!("The lock of job {} has expired. {advice}", code(&queue.timing.oldest_active.as_ref()?.0))
+        }
+        QueueStatus::NoWorkers => NO_WORKERS.to_owned(),
         QueueStatus::Stalling => {
             let job = queue.timing.stalling.as_ref()?;
             format!(
@@ -62,12 +65,12 @@ QueueStatus::NoWorkers => NO_WORKERS.to_owned(),
         QueueStatus::Overtaken => overtaken(queue, queue.timing.overtaken.as_ref()?, now),
         QueueStatus::LongRunning => {
             let (job, is_abandoned) = queue.timing.oldest_active.as_ref()?;
-let advice = match queue.workers {
-Some(0) => NO_WORKERS,
-_ if *is_abandoned => "Its lock has expired. Check that a worker runs the stall check, which requeues the job within about a minute.",
-_ => "If its handler hangs, restart the worker.",
-};
-format!("Job {} has been active for {}. {advice}", code(job), elapsed(queue.timing.active_since?, now))
+            let advice = match queue.workers {
+                Some(0) => NO_WORKERS,
+                _ if *is_abandoned => AWAITS_STALL_CHECK,
+                _ => "If its handler hangs, restart the worker.",
+            };
+            format!("Job {} has been active for {}. {advice}", code(job), elapsed(queue.timing.active_since?, now))
         }
         // An entry without a job can use up a concurrency limit.
         QueueStatus::NotMoving | QueueStatus::Throttled(_) if is_blocked_by_gone_job(queue) => gone_job(queue)?,
@@ -89,10 +92,12 @@ format!("Job {} has been active for {}. {advice}", code(job), elapsed(queue.timi
         QueueStatus::Unknown(Gap::GoneJobs) => "Cannot tell whether the queue is moving.".to_owned(),
         QueueStatus::Unknown(Gap::History) => format!("{UNRECORDED_RUNS} Check that a worker is taking jobs."),
         QueueStatus::Unknown(Gap::Limiter) => {
-            format!("{} Check that a worker is taking jobs. If the limit is intended, pass a longer `--max-wait` to the check.", throttle_sentence(queue, now)?)
+            let advice = "Check that a worker is taking jobs. If the limit is intended, pass a longer `--max-wait`.";
+            format!("{} {advice}", throttle_sentence(queue, now)?)
         }
         QueueStatus::Unknown(Gap::Workers) => {
-            "No job is active, and the server does not report its workers. Check that a worker is running, and that Onceover may use `CLIENT LIST`.".to_owned()
+            let advice = "Check that a worker is running, and that Onceover may use `CLIENT LIST`.";
+            format!("No job is active, and the server does not report its workers. {advice}")
         }
     })
 }

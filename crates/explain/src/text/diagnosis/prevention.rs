@@ -72,9 +72,11 @@ fn retained(owner: &Owner, system: System) -> Vec<Prevention> {
         format!("{}: {{ id }}", key_option(system)),
     );
     let keep_last = (system == System::BullMq).then(|| {
-const TEXT: &str = "To run again after an add that arrives while the job runs, defer that add. Only the last such add is kept, and one that arrives while the job waits is still discarded.";
-change(format!("{TEXT}{}", versions::needs(system, Feature::KeepLast)), "deduplication: { id, keepLastIfActive: true }")
-});
+        let text = "To run again after an add that arrives while the job runs, defer that add.";
+        let cost = "Only the last such add is kept, and one that arrives while the job waits is still discarded.";
+        let version = versions::needs(system, Feature::KeepLast);
+        change(format!("{text} {cost}{version}"), "deduplication: { id, keepLastIfActive: true }")
+    });
     let with_keys = |remove| [remove, use_key].into_iter().chain(keep_last).collect();
     match owner.state {
         JobState::Failed => with_keys(change(
