@@ -24,7 +24,9 @@ function snapshot(world) {
   const waitsSince = world.interrupted.length ? 0 : Math.min(...open.map(({ readyAt }) => readyAt));
   // A schedule's job is not in the record, and may be due.
   const isRestartLate = !hasWorker && CHECK_AT - Math.max(activeAt, scenario.schedule ? 0 : waitsSince) >= RESTART_TIME;
-  return { open, hasWorker, leftAt, isRestartLate };
+  // A broker does not list a bunqueue queue that has no jobs and no registered worker, so its name could be a mistake.
+  const isUnlisted = scenario.library === 'bunqueue' && scenario.removeOnComplete && all.every(job => job.outcome);
+  return { open, hasWorker, leftAt, isRestartLate, isUnlisted };
 }
 
 function lacksEvidence({ library, trimsEvents, hidesClients, removeOnComplete, limit, schedule, hasFlows }) {
@@ -61,8 +63,8 @@ function hasStoppedSchedule({ scenario, tickTimes }) {
 /** Returns the truth about a queue, the exit codes that fit it, and a test of whether a fix has worked. */
 function judgeQueue(world, before) {
   const { scenario } = world;
-  const passing = lacksEvidence(scenario) ? [0, 1] : [0];
-  if (scenario.mishap === 'paused') return { truth: 'healthy', codes: [0] };
+  const passing = lacksEvidence(scenario) || before.isUnlisted ? [0, 1] : [0];
+  if (scenario.mishap === 'paused') return { truth: 'healthy', codes: before.isUnlisted ? [0, 1] : [0] };
   const job = findStuckJob(world, before);
   const ticks = world.tickTimes.length;
   const failing = lacksEvidence(scenario) ? [1, 3] : [3];
@@ -97,7 +99,7 @@ function judgeKeys(world) {
     // Whether an add frees the key of a deleted job depends on the producer's version.
     isClear &&= isFreed && owner.outcome !== 'deleted';
   }
-  return isClear ? { truth: 'healthy', codes: [0] } : { truth: 'unclear', codes: [0, 1, 3] };
+  return isClear ? { truth: 'healthy', codes: world.before.isUnlisted ? [0, 1] : [0] } : { truth: 'unclear', codes: [0, 1, 3] };
 }
 
 module.exports = { judgeKeys, judgeQueue, snapshot };

@@ -45,8 +45,11 @@ fn may_be_out_of_order(sample: &Sample) -> bool {
     let mut newest_ahead = i64::MIN;
     for job in &sample.jobs {
         if job.state == SampledState::Waiting {
-            let has_other_priority = job.priority != sample.jobs[0].priority;
-            if has_other_priority || newest_ahead.saturating_sub(job.ready_at) >= TOLERANCE_MS {
+            // Bull puts a retried job last whatever its priority, so the ends need not show the other priorities.
+            if job.priority != sample.jobs[0].priority
+                || job.priority != 0
+                || newest_ahead.saturating_sub(job.ready_at) >= TOLERANCE_MS
+            {
                 return true;
             }
         }

@@ -116,16 +116,17 @@ fn commands_for(reading: &Reading) -> Vec<(Part, Cmd)> {
     };
     for name in ["active"].into_iter().chain(READY_LISTS) {
         let size = reading.size_of(name);
-        let (part, command, first, last) = match name {
-            "prioritized" => (Part::Prioritized, "ZRANGE", ["0", "1"], ["-1", "-1"]),
-            "active" => (Part::Listed(SampledState::Active), "LRANGE", ["-2", "-1"], ["0", "0"]),
+        let (part, command, count, first, last) = match name {
+            "prioritized" => (Part::Prioritized, "ZRANGE", 2, ["0", "1"], ["-1", "-1"]),
+            // A stalling job keeps changing its place among the active ones.
+            "active" => (Part::Listed(SampledState::Active), "LRANGE", 10, ["-10", "-1"], ["0", "0"]),
             // The next entry can be a marker.
-            _ => (Part::Listed(SampledState::Waiting), "LRANGE", ["-2", "-1"], ["0", "0"]),
+            _ => (Part::Listed(SampledState::Waiting), "LRANGE", 2, ["-2", "-1"], ["0", "0"]),
         };
         if size > 0 {
             push(part, command, name, &first);
         }
-        if size > 2 {
+        if size > count {
             push(part, command, name, &last);
         }
     }
