@@ -73,8 +73,13 @@ class Trial:
     def _purpose(self):
         if self.action.kind == "promote":
             return set()
-        unblocked = {label for label in self._ancestors() if self.action.kind == "retry" and not self.control_fates[label][0]}
+        unblocked = {label for label in self._ancestors() if self.action.kind == "retry" and self._is_held_back(label)}
         return self.action.changed | unblocked
+
+    def _is_held_back(self, parent):
+        """A delayed job that has adopted children does not wait for them, and fails instead."""
+        has_adopted = parent in self.world.adopters.values()
+        return not self.control_fates[parent][0] or (has_adopted and self.control_fates[parent][1] == "failed")
 
     def _unnamed_differences(self):
         for label, fate in self.fates.items():
@@ -83,6 +88,8 @@ class Trial:
 
     def _is_explained(self, label):
         if label in self._purpose() or self._names(label):
+            return True
+        if self.action.kind == "promote" and label in self.action.changed and self._says("unfinished children"):
             return True
         if self.action.kind == "promote":
             return label in {NEXT, *self.action.changed} and "`replace` are discarded" in self.action.preview
@@ -106,7 +113,7 @@ class Trial:
         unfinished = {label for label, state in self.world.before.items() if state in UNFINISHED and self.fates[label][0]}
         for first, second in itertools.product(started, started | unfinished):
             key = self.world.adds[first].key
-            if first != second and key and key == self.world.adds[second].key and not self._says("twice|[Bb]oth|deferred until"):
+            if first != second and key and key == self.world.adds[second].key and not self._says("twice|[Bb]oth|deferred until|add has no key"):
                 yield f"{first} and {second} have the same key and both ran, and the preview does not say so"
 
     def _broken_promises(self):

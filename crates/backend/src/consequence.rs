@@ -57,6 +57,9 @@ pub enum Consequence {
         to_string = "The job keeps its key, and only a delayed job can be replaced. Adds with `replace` are discarded until the key is free."
     )]
     EndsReplacing,
+    /// A promoted job has children that it has not waited for.
+    #[strum(to_string = "The job has unfinished children, and fails if it finishes before they do.")]
+    RunsBeforeChildren,
     /// A retry repeats a failed job whose handler kept running after a stall.
     #[strum(
         to_string = "The job stalled before it failed, so its handler may have succeeded. A retry may repeat that work."
@@ -102,7 +105,9 @@ impl JobAction {
             | Consequence::MayFailParent
             | Consequence::MayHaveSucceeded
             | Consequence::WithdrawsResult => is_retry,
-            Consequence::EndsReplacing => self == JobAction::Change(JobChange::Promote),
+            Consequence::EndsReplacing | Consequence::RunsBeforeChildren => {
+                self == JobAction::Change(JobChange::Promote)
+            }
         };
         let without_child = (is_retry && !links.failed_children.is_empty()).then_some(Consequence::RunsWithoutChild);
         links.consequences.iter().filter(applies).cloned().chain(without_child).collect()

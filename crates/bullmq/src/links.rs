@@ -11,7 +11,7 @@ use crate::parents::{self, Parent, is_unfinished};
 use crate::servers::Servers;
 use crate::value::{list, number, text};
 use onceover_backend::{Consequence, Error, Job, JobAction, JobChange, JobLinks, JobState};
-use redis::{Pipeline, Value};
+use redis::{Pipeline, Value, cmd};
 
 /// The suffixes of the Redis keys in which a parent lists its children.
 pub const CHILD_KEYS: [&str; 4] = ["dependencies", "processed", "failed", "unsuccessful"];
@@ -123,8 +123,23 @@ async fn read_batch(
     }
     if actions == [JobAction::Change(JobChange::Promote)] {
         read_replaceable(conn, keyspace, jobs, &mut links).await?;
+        read_unfinished_children(conn, keyspace, jobs, &mut links).await?;
     }
     Ok(links)
+}
+
+/// Finds delayed jobs with children. A flow whose root repeats a job's ID gives its children to that job.
+async fn read_unfinished_children(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    jobs: &[Job],
+    links: &mut [JobLinks],
+) -> Result<(), Error> {
+    for (job, links) in jobs.iter().zip(links).filter(|(_, links)| links.owns_children) {
+        let exists = conn.query_one(cmd("EXISTS").arg(keyspace.key(&format!("{}:dependencies", job.id)))).await?;
+        links.consequences.extend((number(&exists) == Some(1)).then_some(Consequence::RunsBeforeChildren));
+    }
+    Ok(())
 }
 
 fn stall_consequence(job: &Job, stalls: Option<String>) -> Option<Consequence> {
