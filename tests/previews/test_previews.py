@@ -42,7 +42,8 @@ RARE = {
     "owner has a job ID": (list(SERVERS), [Add("a", key="k", id="id1")], "release", "still dropped"),
     "parent needs the result": (["bullmq6", "bunqueue"], [Add("p", children=(Add("a", PARTS), Add("b", PARTS))), Step("complete", PARTS)],
                                 "retry", "loses this job's result"),
-    "delayed job has children": (["bullmq5", "bullmq6"], [Add("a", id="id1", is_delayed=True), flow("p", id="id1")], "promote", "unfinished children"),
+    "delayed job has children": (["bullmq5", "bullmq6"], [Add("a", id="id1", is_delayed=True), flow("p", id="id1")],
+                                 "promote", "unfinished children"),
     "debounced job": (["bullmq5", "bullmq6"], [Add("a", key="k", strategy=("replace",), is_delayed=True)], "promote", "`replace` are discarded"),
 }
 

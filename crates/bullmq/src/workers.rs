@@ -29,7 +29,6 @@ struct Named {
     all: u64,
     /// Those that wait for jobs, or have only been given their name.
     fetching: u64,
-
     /// The subscribers of the queue's `delayed` channel, if they were counted. Only Bull's workers subscribe to it.
     delay_listeners: Option<u64>,
 }

@@ -162,7 +162,7 @@
     if (!(event.target instanceof Node) || !body?.closest('[role="dialog"]')?.contains(event.target)) return;
     event.preventDefault();
     event.stopPropagation();
-    if (!event.repeat && !stored?.preview.note && (!wayOut || isSafeToUnblock)) void submit();
+    if (!event.repeat && !stored?.preview.note) void submit();
   }
 </script>
 
@@ -224,7 +224,7 @@
         kind={!wayOut || isSafeToUnblock ? 'primary' : undefined}
         bind:button={sendButton}
         testid={wayOut ? `replay.${wayOut}` : 'composer.send'}
-        title={!wayOut || isSafeToUnblock ? `${verb} (Ctrl Enter)` : undefined}
+        title="{verb} (Ctrl Enter)"
         can={problem ? { action: 'replay', allowed: false, reason: problem } : undefined}
         run={submit}>{verb}</ActionButton
       >

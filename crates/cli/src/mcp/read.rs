@@ -11,7 +11,6 @@ use onceover_actions::jobs;
 use onceover_args::choice::parse_state;
 use onceover_args::jobs::SearchText;
 use onceover_backend::{Add, AddsMode, Backend, Job, JobIdScope, JobsQuery, Key, KeyHealth, Queue};
-
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;
