@@ -15,7 +15,7 @@ from faults.jobs import Folder
 from kit.assertions import same, until
 
 HERE = Path(__file__).parent
-FORMATS = range(13, 19)
+FORMATS = range(13, 20)
 # Shortly after the newest file was written, and less than a week after the oldest.
 WRITTEN = datetime.fromisoformat("2026-12-26T13:00:00Z")
 # What the release of format 13 responded. The later files began as its file.
@@ -45,6 +45,17 @@ def expect_responses(wire, responses):
     same(wire.call("GetJob", id=IDS["long"])["job"]["data"], {"long": "0123456789abcdef" * 25_000})
 
 
+def expect_saved_adds(broker):
+    """Checks the adds that 0.4.0 saved after its log had been cleared, so that its row numbers are not their sequence numbers."""
+    with broker.connect() as wire:
+        adds = wire.call("ListAdds", system="all", asc=True)["data"]["adds"]
+    same([(add["queue"], add["decision"]) for add in adds[:4]], [
+        ("drafts", "created"), ("drafts", "existing.key"), ("work@bullmq", "created"), ("work@bullmq", "created"),
+    ])
+    same((len(adds), adds[1]["data"]), (5, {"text": "final" * 100}))
+    assert adds[0]["seq"] > 1
+
+
 @pytest.mark.parametrize("number", FORMATS)
 def test_released_formats(clock, number):
     with opened(clock, number, WRITTEN) as (broker, wire):
@@ -66,6 +77,10 @@ def test_released_formats(clock, number):
         if number == 18:
             adds = broker.rpc({"type": "adds", "limit": 2})["rows"]
             same([(row["queue"], row["decision"]) for row in adds], [("saved", "existing.key"), ("saved", "created")])
+        if number == 19:
+            expect_saved_adds(broker)
+            broker.kill()
+            expect_saved_adds(broker.start())
 
 
 @pytest.mark.parametrize("number", FORMATS)

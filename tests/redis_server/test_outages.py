@@ -56,7 +56,9 @@ def test_full_disk(seed):
         queues = run_programs(server, seed, begin, lambda: limit_file_size(resource.RLIM_INFINITY))
         assert_each_accepted_job_ran_once(queues)
         _, _, logged = client("ONCEOVER", "ADDS", "AFTER", 0, 10_000)
-        same(len(logged), sum(len(queue["ran"]) for queue in queues.values()))
+        rejected = [add for add in logged if b"rejected.storage" in add]
+        assert rejected
+        same(len(logged) - len(rejected), sum(len(queue["ran"]) for queue in queues.values()))
 
 
 def test_locked_database(server):

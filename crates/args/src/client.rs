@@ -66,7 +66,7 @@ pub enum Operation {
     Keys(KeysOptions),
     Adds { queue: Option<String>, filter: String, follow: bool, json: bool },
     Jobs(JobsOptions),
-    Job { queue: String, id: String, json: bool },
+    Job { queue: String, id: String, removed: bool, json: bool },
     Why(WhyOptions),
     Release(ReleaseOptions),
     Change(ChangeOptions),

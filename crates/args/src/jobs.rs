@@ -28,6 +28,8 @@ pub struct JobsOptions {
     pub states: Vec<JobState>,
     pub search: SearchText,
     pub limit: usize,
+    /// Whether to list removed jobs instead of existing ones.
+    pub removed: bool,
     pub json: bool,
 }
 
@@ -65,7 +67,10 @@ pub(crate) struct JobsArgs {
     /// Maximum number of jobs to list [default: 100]
     #[arg(long, value_name = "N")]
     limit: Option<String>,
-    /// Show one job with its payload, errors and logs. Requires --queue
+    /// Show removed jobs instead, from an Onceover broker's add log
+    #[arg(long)]
+    removed: bool,
+    /// Show one job with its payload, runs, errors and logs. Requires --queue
     #[arg(long, requires = "queue")]
     id: Option<String>,
     #[command(flatten)]
@@ -167,11 +172,18 @@ impl JobsArgs {
     pub fn operation(&self) -> Result<Operation> {
         let json = self.server.json;
         if let (Some(queue), Some(id)) = (&self.queue, &self.id) {
-            return Ok(Operation::Job { queue: queue.clone(), id: id.clone(), json });
+            return Ok(Operation::Job { queue: queue.clone(), id: id.clone(), removed: self.removed, json });
         }
         let states = parse_states(&self.state, parse_state)?;
         let limit = self.limit.as_deref().map_or(Ok(LIMIT_DEFAULT), str::parse).or(Err("--limit must be a number."))?;
         let search = SearchText { words: self.find.clone(), filter: self.filter.join(" ") };
-        Ok(Operation::Jobs(JobsOptions { queue: self.queue.clone(), states, search, limit, json }))
+        Ok(Operation::Jobs(JobsOptions {
+            queue: self.queue.clone(),
+            states,
+            search,
+            limit,
+            removed: self.removed,
+            json,
+        }))
     }
 }

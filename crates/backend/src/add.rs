@@ -20,6 +20,8 @@ pub struct Add {
     pub key: Option<String>,
     /// The custom job ID in the request, if the server records it.
     pub requested_id: Option<String>,
+    /// The ID that a deduplicated add would have given its job, unless that is a number from the queue's counter.
+    pub unused_id: Option<String>,
     /// The ID of the job that this add replaced.
     pub replaced_job: Option<String>,
     /// The time to which the existing job was postponed.

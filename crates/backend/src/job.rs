@@ -1,5 +1,6 @@
 //! Jobs, job queries and job changes.
 
+use crate::record::Run;
 use crate::{Content, QueueName};
 use sha1::{Digest, Sha1};
 use std::sync::Arc;
@@ -89,6 +90,8 @@ pub struct Job {
     /// When the current or last attempt started.
     pub started_at: Option<i64>,
     pub finished_at: Option<i64>,
+    /// Set only for a job from a broker's add log.
+    pub removed_at: Option<i64>,
     /// The error of the last failed attempt.
     pub error: Option<Content>,
     /// The payload as JSON.
@@ -190,9 +193,18 @@ pub struct JobDetail {
     pub has_more_children: bool,
     /// Whether the parent continues if this job fails.
     pub may_fail: bool,
+    /// The runs that a broker has recorded, oldest first. A backend leaves this empty.
+    pub runs: Vec<Run>,
+    /// How many runs came before `runs`.
+    pub omitted_runs: u64,
 }
 
 impl JobDetail {
+    /// Returns when the connection that took an active job closed, if a broker has recorded that.
+    pub fn disconnected_at(&self) -> Option<i64> {
+        self.runs.last().filter(|run| self.job.state == JobState::Active && run.ended_at.is_none())?.disconnected_at
+    }
+
     /// Returns the fields that are not loaded completely, each with the size of its missing values if that is known.
     pub fn not_loaded(&self) -> Vec<(JobField, Option<u64>)> {
         let fields: [(JobField, Vec<&Content>); 6] = [
@@ -233,6 +245,8 @@ pub struct JobsQuery {
     pub search: Option<Arc<dyn JobSearch>>,
     /// The caller needs only the size of each job's data, so the backend may leave it [`Content::NotLoaded`].
     pub skip_data: bool,
+    /// Lists the jobs that have been removed instead. Only a broker's add log has them, so no other backend is asked.
+    pub removed: bool,
 }
 
 impl JobsQuery {

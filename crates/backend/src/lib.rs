@@ -48,6 +48,7 @@ mod prediction;
 mod queue;
 mod queue_health;
 mod queue_identity;
+pub mod record;
 mod refusal;
 mod row_limit;
 pub mod scripted;

@@ -1,5 +1,6 @@
 //! Lists that are read one page at a time.
 
+use crate::record::LogGap;
 use crate::{Error, JobState, QueueName, Result};
 use async_trait::async_trait;
 use std::time::Duration;
@@ -43,6 +44,8 @@ pub enum Omission {
     },
     /// The server does not record some rows. The text says which, in complete sentences.
     Unrecorded(String),
+    /// A broker's add log has these gaps. Reading again cannot fill them.
+    LogGaps(Vec<LogGap>),
     /// A key list has all keys, but may lack the job IDs of this many queues.
     UncheckedJobIds { queues: u64, error: Error },
     /// A key list has all keys, but only the job IDs of this many of a queue's jobs in one state.
@@ -70,6 +73,13 @@ pub enum Omission {
         /// The cause.
         error: Error,
     },
+}
+
+impl Omission {
+    /// Returns `None` if there are no gaps.
+    pub fn log_gaps(gaps: &[LogGap]) -> Option<Omission> {
+        (!gaps.is_empty()).then(|| Omission::LogGaps(gaps.to_vec()))
+    }
 }
 
 /// A list that cannot be read at all.

@@ -104,7 +104,7 @@ pub fn complete(add: Add, name: Option<Content>, has_children: bool, error: Opti
             Decision::Unknown => Some("Unknown: the script's writes match none of the known decisions.".to_owned()),
             _ => error.map(rejection),
         },
-        requested_id: options.and_then(|options| options["jobId"].as_str().map(str::to_owned)),
+        requested_id: options.and_then(|options| requested_id(&options["jobId"])),
         is_payload_discarded: add.existing_data.is_some(),
         name: name.map(label),
         links: links.map(Box::new),
@@ -113,10 +113,21 @@ pub fn complete(add: Add, name: Option<Content>, has_children: bool, error: Opti
     }
 }
 
+/// Some versions accept a number.
+fn requested_id(option: &Value) -> Option<String> {
+    match option {
+        Value::String(id) => Some(id.clone()),
+        Value::Number(id) => Some(id.to_string()),
+        _ => None,
+    }
+}
+
 fn rejection(error: &str) -> String {
     match error {
         "-5" => "the parent job does not exist.".to_owned(),
         "-7" => "a job with this ID already has another parent.".to_owned(),
+        "-10" | "-11" => "a job already has the ID of the schedule's next run.".to_owned(),
+        _ if error.starts_with("Storage error") => error.to_owned(),
         _ => format!("the script returned the error `{error}`."),
     }
 }

@@ -1,6 +1,7 @@
 //! The facts behind an add's decision, in the same form for every library. `onceover-explain` turns them into reasons and advice.
 
-use crate::{Dedup, JobState, System};
+use crate::record::JobEnd;
+use crate::{Content, Dedup, JobState, System};
 use serde::{Deserialize, Serialize};
 
 /// What an add found, and what has happened since. Anything that the server does not record is `None` or empty.
@@ -18,6 +19,20 @@ pub struct AddTrace {
     pub is_late: Option<bool>,
     /// The job that this add created, if it has a key or custom ID.
     pub job: Option<Box<JobTrace>>,
+    /// How the job that this add created has ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub end: Option<Box<JobEnd>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub overwritten: Option<Box<OverwrittenJob>>,
+}
+
+/// A job whose custom ID the queue's counter has reached. The library stores the new job in its place, without a check.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct OverwrittenJob {
+    pub state: JobState,
+    /// JSON.
+    pub data: Content,
 }
 
 /// Returns whether a job that blocks adds in this state has started. A job that no longer exists may never have run.

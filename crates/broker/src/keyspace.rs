@@ -60,7 +60,7 @@ impl BrokerHandle {
         self.view(move |core| Ok((*version.borrow(), core.storage.load_keyspace()?))).await?
     }
 
-    /// Commits the changes in one transaction between two turns, and then logs the events.
+    /// Commits the changes in one transaction between two turns, and then logs the events. They remain in `unlogged` if the commit fails.
     ///
     /// # Errors
     /// The database cannot be written or no longer has this version, or the broker has stopped.
@@ -68,16 +68,25 @@ impl BrokerHandle {
         &self,
         version: u64,
         changes: Vec<Change>,
-        events: Vec<ScriptEvent>,
+        unlogged: &mut Vec<ScriptEvent>,
     ) -> Result<(), KeyspaceError> {
         let send = if changes.len() <= SMALL_COMMIT_ROWS { Inbox::send_small } else { Inbox::send };
-        let (mut pending, deadline) = ((changes, events), Instant::now() + BUSY_TIMEOUT);
+        let mut pending: (Vec<Change>, Vec<ScriptEvent>) = (changes, std::mem::take(unlogged));
+        let deadline = Instant::now() + BUSY_TIMEOUT;
         loop {
             let ((changes, mut events), current, (sender, result)) = (pending, self.data_version(), oneshot::channel());
             let control: Control = Box::new(move |core, now, _| {
                 let is_current = *current.borrow() == version;
-                let committed = is_current.then(|| core.commit_keyspace(now, &changes));
-                let logged = matches!(committed, Some(Ok(()))).then(|| std::mem::take(&mut events));
+                let committed = is_current.then(|| {
+                    core.announce_scripts(now, &events);
+                    core.commit_keyspace(now, &changes)
+                });
+                let mut logged = matches!(committed, Some(Ok(()))).then(|| std::mem::take(&mut events));
+                // A flush is answered only once its adds have left the file.
+                let has_flush = logged.iter().flatten().any(|event| matches!(event, ScriptEvent::Flushed(_)));
+                if let Some(events) = logged.take_if(|_| has_flush) {
+                    core.record_scripts(now, events);
+                }
                 // The replies need not wait for the log, because any query of it runs after this. The caller may have stopped waiting.
                 let _ = sender.send((committed, (changes, events)));
                 logged.into_iter().for_each(|events| core.record_scripts(now, events));
@@ -88,8 +97,21 @@ impl BrokerHandle {
             (committed, pending) = result.await.map_err(|_| self.down())?;
             match committed.ok_or(KeyspaceError::Replaced)? {
                 Err(StoreError::Busy { .. }) if Instant::now() < deadline => sleep(BUSY_PAUSE).await,
-                committed => return Ok(committed?),
+                committed => {
+                    *unlogged = pending.1;
+                    return Ok(committed?);
+                }
             }
         }
+    }
+
+    /// Logs events that come without changes.
+    pub fn log_scripts(&self, events: Vec<ScriptEvent>) {
+        let control: Control = Box::new(move |core, now, _| {
+            core.record_scripts(now, events);
+            Ok(())
+        });
+        // If the core has stopped, there is no log.
+        let _ = self.0.inbox.send(Message::Control(control));
     }
 }

@@ -7,11 +7,12 @@ use crate::keyspace::Keyspace;
 use crate::servers::Servers;
 use crate::value::{list, number, text};
 use crate::{BullMq, queues};
+use onceover_backend::record::LogGap;
 use onceover_backend::scripted;
 use onceover_backend::{
     Add, AddsMode, Content, Decision, Error, ErrorKind, JobState, KeyKind, Omission, Page, Pages, async_trait,
 };
-use redis::{Pipeline, Value};
+use redis::{Pipeline, Value, cmd};
 use std::collections::BTreeSet;
 
 /// The server also ends a page after 1 MiB.
@@ -29,6 +30,7 @@ pub struct LoggedAdds {
     cursor: Option<i64>,
     /// Whether the server has dropped new adds before they were read.
     has_gap: bool,
+    crash_gaps: Vec<LogGap>,
 }
 
 struct Response {
@@ -40,7 +42,15 @@ struct Response {
 
 impl LoggedAdds {
     pub fn new(backend: BullMq, queue: Option<&str>, mode: AddsMode) -> LoggedAdds {
-        LoggedAdds { backend, queue: queue.map(str::to_owned), keyspace: None, mode, cursor: None, has_gap: false }
+        LoggedAdds {
+            backend,
+            queue: queue.map(str::to_owned),
+            keyspace: None,
+            mode,
+            cursor: None,
+            has_gap: false,
+            crash_gaps: Vec::new(),
+        }
     }
 
     /// Returns the adds after the cursor, and the next cursor. The first call only finds the end of the log.
@@ -82,6 +92,9 @@ impl Pages<Add> for LoggedAdds {
             self.keyspace = Some(queues::resolve(&self.backend.servers, queue).await?.1);
         }
         let conn = self.backend.servers.any().await?;
+        if self.mode == AddsMode::Past && self.cursor.is_none() {
+            self.crash_gaps = fetch_gaps(&conn).await?;
+        }
         let (mut rows, cursor) = if self.mode == AddsMode::Past {
             let before = self.cursor.unwrap_or(i64::MAX);
             let adds = fetch(&conn, self.keyspace.as_ref(), "BEFORE", before, PAGE_ADDS_MAX).await?.adds;
@@ -97,7 +110,11 @@ impl Pages<Add> for LoggedAdds {
 
     fn omissions(&self) -> Vec<Omission> {
         let error = Error::new(ErrorKind::Other, "The server dropped them from its add log before they were read.");
-        self.has_gap.then(|| Omission::Unreadable { part: "some adds".to_owned(), error }).into_iter().collect()
+        self.has_gap
+            .then(|| Omission::Unreadable { part: "some adds".to_owned(), error })
+            .into_iter()
+            .chain(Omission::log_gaps(&self.crash_gaps))
+            .collect()
     }
 }
 
@@ -106,6 +123,12 @@ pub async fn load(servers: &Servers, add: &Add) -> Result<Option<Add>, Error> {
     let Some(number) = position(add) else { return Ok(None) };
     let mut adds = fetch(&servers.any().await?, None, "AFTER", number - 1, 1).await?.adds;
     Ok(adds.pop().filter(|found| found.id == add.id))
+}
+
+/// Returns no gaps for an older broker, which does not report them.
+async fn fetch_gaps(conn: &Connection) -> Result<Vec<LogGap>, Error> {
+    let response = conn.query_one(cmd("ONCEOVER").arg("ADDS").arg("BEFORE").arg(0).arg(0)).await?;
+    Ok(list(&response).get(3).and_then(text).and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
 }
 
 async fn fetch(
@@ -157,6 +180,7 @@ impl Record<'_> {
         let (job, data, address) = (self.text("job"), self.content("data"), self.text("client")?);
         let differs = |existing: &Content| !data.as_ref().is_some_and(|data| existing.is_same_json(data));
         let add = Add {
+            unused_id: self.text("customId").filter(|id| job.as_ref() != Some(id)),
             job,
             key: self.text("key"),
             replaced_job: self.text("replacedJob"),

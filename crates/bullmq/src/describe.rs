@@ -111,6 +111,7 @@ impl Describer {
                 count: add.count,
                 job: add.job.clone(),
                 key,
+                unused_id: add.number.clone().filter(|id| id.parse::<u64>().is_err()),
                 replaced_job: add.removed.clone(),
                 postponed_until: add.postponed_until,
                 schedule: add.job.as_deref().and_then(schedule),

@@ -112,6 +112,8 @@ pub async fn read(
         children,
         has_more_children,
         // `removeDependencyOnFailure` and `ignoreDependencyOnFailure`, as they are stored.
+        runs: Vec::new(),
+        omitted_runs: 0,
         may_fail: ["rdof", "idof"].iter().any(|name| options[name] == true),
     }))
 }

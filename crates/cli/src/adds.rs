@@ -4,8 +4,10 @@ use crate::{FAILURE, note, search};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use onceover_actions::queue_name;
+use onceover_backend::record::JobEnd;
 use onceover_backend::{Add, AddsMode, Backend, Capability, Content, Error, ErrorKind, System};
 use onceover_explain::text::decision::{advice, full_sentence};
+use onceover_explain::text::record::end_sentence;
 use onceover_explain::text::visible;
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
@@ -48,6 +50,12 @@ struct Line<'a> {
     late: Option<Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
     advice: Option<String>,
+    /// How the job that the add created has ended, on an Onceover broker.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    end: Option<&'a JobEnd>,
+    /// The payload of the job that the add overwrote.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    overwritten_data: Option<&'a RawValue>,
     /// The size of `data` in bytes, if known, when that is null because it is too large.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     not_loaded: BTreeMap<&'static str, Option<u64>>,
@@ -117,7 +125,7 @@ async fn print_live(backend: &dyn Backend, queue: Option<&str>, filter: &str, js
                     reported = Some(reasons);
                 }
                 if terminal::is_closed() {
-                    return Ok(if reported.is_some() { FAILURE } else { 0 });
+                    return Ok(if pages.is_incomplete() { FAILURE } else { 0 });
                 }
             }
             Err(error) if error.kind == ErrorKind::ServerChanged => return Err(error),
@@ -144,12 +152,14 @@ fn print(adds: &[Add], json: bool) {
             // Onceover's explanations shorten or omit the job ID, which other commands need in full.
             let job = add.job.as_deref().map(visible).filter(|id| !why.contains(&format!("`{id}`")));
             let job = job.map(|id| format!(" (job {id})")).unwrap_or_default();
+            let end = add.trace.end.as_deref().map(|end| format!(" {}", end_sentence(end))).unwrap_or_default();
             let start = Text::styled(Style::Dim, time(add.at)).then(format!("  {}", visible(&add.queue.to_string())));
             terminal::print_wrapped(
                 start
                     .then(Text::styled(Style::Accent, key))
                     .then(format!("  {why}"))
-                    .then(Text::styled(Style::Dim, job)),
+                    .then(Text::styled(Style::Dim, job))
+                    .then(end),
             );
         }
     }
@@ -173,6 +183,8 @@ fn print_json(add: &Add, why: &str) {
         why,
         late: (add.is_late() != Some(false)).then(|| add.is_late().into()),
         advice: advice(add),
+        end: add.trace.end.as_deref(),
+        overwritten_data: raw_json(add.trace.overwritten.as_ref().map(|job| &job.data)),
         not_loaded: add.data.iter().filter(|data| !data.is_loaded()).map(|data| ("data", data.bytes())).collect(),
     };
     terminal::print_json(&line);

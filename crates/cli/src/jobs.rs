@@ -6,6 +6,7 @@ use crate::{CHANGED, note};
 use onceover_actions::jobs::not_found;
 use onceover_actions::queue_name;
 use onceover_args::jobs::{JobsOptions, SearchText};
+use onceover_backend::record::Run;
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
 use onceover_connect::{AllQueues, NamedQueue};
 use onceover_explain::rows::job::is_job_filter;
@@ -13,7 +14,8 @@ use onceover_explain::text::content::text_or_size;
 use onceover_explain::text::queue::GONE_JOB;
 use onceover_explain::text::queue::job_note;
 use onceover_explain::text::queue_health::stalls_sentence;
-use onceover_explain::text::visible;
+use onceover_explain::text::record::run_text;
+use onceover_explain::text::{plural, visible};
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
 use serde_json::Value;
@@ -41,6 +43,8 @@ struct Line<'a> {
     runs_at: Option<i64>,
     started_at: Option<i64>,
     ended_at: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    removed_at: Option<i64>,
     error: Option<&'a str>,
     data: Option<&'a RawValue>,
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
@@ -63,12 +67,15 @@ struct Details<'a> {
     logs_total: u64,
     parent: Option<&'a str>,
     children: &'a [String],
+    /// Only an Onceover broker records them.
+    #[serde(skip_serializing_if = "<[Run]>::is_empty")]
+    runs: &'a [Run],
 }
 
 pub async fn list(backend: &dyn Backend, options: JobsOptions) -> Result<u8, Error> {
-    let JobsOptions { queue, states, search, limit, json } = options;
+    let JobsOptions { queue, states, search, limit, removed, json } = options;
     let matcher = JobMatcher::new(backend, &search).await?;
-    let mut pages = matcher.list(backend, queue.as_deref(), JobsQuery { states, ..JobsQuery::default() });
+    let mut pages = matcher.list(backend, queue.as_deref(), JobsQuery { states, removed, ..JobsQuery::default() });
     let (mut rows, mut found, mut too_large) = (Vec::new(), 0, None);
     let mut has_gone = false;
     while found <= limit
@@ -78,12 +85,14 @@ pub async fn list(backend: &dyn Backend, options: JobsOptions) -> Result<u8, Err
         let remaining = limit - found;
         found += page.rows.len();
         for mut job in page.rows.into_iter().take(remaining) {
-            has_gone |= job.state == JobState::Gone;
+            has_gone |= job.state == JobState::Gone && !removed;
             if !json {
                 rows.push(cells(&job));
                 continue;
             }
-            too_large = load_row(backend, &mut job).await?.or(too_large);
+            if !removed {
+                too_large = load_row(backend, &mut job).await?.or(too_large);
+            }
             terminal::print_json(&line(&job, None));
             if terminal::is_closed() {
                 return Ok(0);
@@ -98,7 +107,7 @@ pub async fn list(backend: &dyn Backend, options: JobsOptions) -> Result<u8, Err
         note(GONE_JOB);
     }
     if found == 0 {
-        note(pages.empty_note("No jobs found."));
+        note(pages.empty_note(if removed { "No removed jobs found." } else { "No jobs found." }));
         note_unsupported_filter(&search);
     } else if found > limit {
         note(format!("More than {limit} jobs match. Raise --limit to see more, or narrow the search with --find."));
@@ -161,18 +170,21 @@ pub async fn show(server: &AllQueues, queue: &str, id: &str, json: bool) -> Resu
             note(format!("\n{} also has a job with this ID.", visible(queue)));
         }
         if index == 0 || !json {
-            code = show_one(backend, queue, id, json).await?;
+            code = show_one(server, backend, queue, id, json).await?;
         }
     }
     Ok(code)
 }
 
 /// Prints one job, including those of its large values that the server has room to send.
-async fn show_one(backend: &dyn Backend, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
-    let detail = match load(backend, queue, id).await {
+async fn show_one(server: &AllQueues, backend: &dyn Backend, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
+    let mut detail = match load(backend, queue, id).await {
         Ok(Some(detail)) => detail,
         Ok(None) => {
             note(not_found(backend, queue, id).await);
+            if server.removed_job(queue, id).await.is_ok_and(|jobs| !jobs.is_empty()) {
+                note("The job was removed. To see its record, add --removed.");
+            }
             if let Some(hint) = queue_name::check(backend, queue).await.unwrap_or_else(|error| Some(error.message)) {
                 note(&hint);
             }
@@ -180,6 +192,7 @@ async fn show_one(backend: &dyn Backend, queue: &str, id: &str, json: bool) -> R
         }
         Err(error) => return Err(queue_name::with_suggestion(backend, queue, error).await),
     };
+    server.add_runs(&mut detail).await?;
     let mut text = Vec::new();
     if json {
         terminal::print_json(&line(&detail.job, Some(&detail)));
@@ -188,6 +201,26 @@ async fn show_one(backend: &dyn Backend, queue: &str, id: &str, json: bool) -> R
         // The job has been shown, so a failed read only leaves out the note.
         if let Ok(Some(text)) = why_not_running(backend, &detail.job).await {
             terminal::note_wrapped(text);
+        }
+    }
+    Ok(0)
+}
+
+/// Prints the record of a removed job, as [`show`] does for an existing one.
+pub async fn show_removed(server: &AllQueues, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
+    let jobs = server.removed_job(queue, id).await?;
+    let Some(first) = jobs.first() else {
+        note(format!("The add log has no removed job {} in {}.", visible(id), visible(queue)));
+        return Ok(CHANGED);
+    };
+    if json {
+        terminal::print_json(&line(&first.job, Some(first)));
+        return Ok(0);
+    }
+    for detail in &jobs {
+        let mut text = Vec::new();
+        if as_text(&mut text, detail).is_ok() {
+            terminal::print(String::from_utf8_lossy(&text).trim_end_matches('\n'));
         }
     }
     Ok(0)
@@ -239,6 +272,7 @@ fn line<'a>(job: &'a Job, detail: Option<&'a JobDetail>) -> Line<'a> {
         runs_at: job.runs_at,
         started_at: job.started_at,
         ended_at: job.finished_at,
+        removed_at: job.removed_at,
         error: job.error.as_ref().and_then(Content::text),
         data: job.data.text().and_then(|data| serde_json::from_str(data).ok()),
         not_loaded: not_loaded(job, detail),
@@ -254,6 +288,7 @@ fn line<'a>(job: &'a Job, detail: Option<&'a JobDetail>) -> Line<'a> {
                 logs_total: detail.logs_total,
                 parent: detail.parent.as_deref(),
                 children: &detail.children,
+                runs: &detail.runs,
             }
         }),
     }
@@ -284,8 +319,29 @@ fn cells(job: &Job) -> [Text; 6] {
         None => summary.into_owned(),
     };
     let (queue, added) = (job.queue.to_string(), job.added_at.map(table_time).unwrap_or_default());
-    let state = Text::styled(state_style(job.state), job.state.as_str());
+    let state = Text::styled(state_style(job.state), state_label(job));
     [Text::from(&job.id), queue.into(), Text::from(&job.name), state, Text::styled(Style::Dim, added), summary.into()]
+}
+
+pub fn state_label(job: &Job) -> String {
+    match (job.removed_at, job.state) {
+        (None, state) => state.as_str().to_owned(),
+        (Some(_), JobState::Gone) => "removed".to_owned(),
+        (Some(_), state) => format!("{state}, removed"),
+    }
+}
+
+/// Describes each recorded run on one line.
+fn run_lines(detail: &JobDetail) -> Vec<String> {
+    let mut lines = Vec::from_iter(
+        (detail.omitted_runs > 0).then(|| format!("({} not kept)", plural(detail.omitted_runs, "earlier run"))),
+    );
+    for run in &detail.runs {
+        let end = run.disconnected_at.or(run.ended_at).map(|end| format!(" to {}", time(end))).unwrap_or_default();
+        let worker = run.worker.as_ref().map(|worker| format!(" (worker {worker})")).unwrap_or_default();
+        lines.push(format!("{}{end}  {}{worker}", time(run.started_at), run_text(run)));
+    }
+    lines
 }
 
 fn state_style(state: JobState) -> Style {
@@ -328,7 +384,7 @@ pub fn as_text(out: &mut impl Write, detail: &JobDetail) -> io::Result<()> {
         ("job", Some(job.id.clone())),
         ("queue", Some(job.queue.to_string())),
         ("name", Some(job.name.clone())),
-        ("state", Some(job.state.as_str().to_owned())),
+        ("state", Some(state_label(job))),
         (
             "lock",
             (job.state == JobState::Active && !detail.is_locked).then(|| "expired: the worker is gone".to_owned()),
@@ -338,9 +394,11 @@ pub fn as_text(out: &mut impl Write, detail: &JobDetail) -> io::Result<()> {
         ("run at", format_time(job.runs_at)),
         ("started", format_time(job.started_at)),
         ("finished", format_time(job.finished_at)),
+        ("removed", format_time(job.removed_at)),
         ("attempts", job.attempts.map(|attempts| attempts.to_string())),
         ("stalls", detail.stalls.filter(|stalls| *stalls > 0).map(|stalls| stalls_sentence(stalls, job.state))),
         ("worker", detail.worker.clone()),
+        ("warning", detail.disconnected_at().map(|at| format!("the worker's connection closed at {}", time(at)))),
         ("parent", detail.parent.clone()),
         ("payload", Some(text(&job.data))),
         ("options", Some(without_nulls(text(&detail.options)))),
@@ -354,7 +412,9 @@ pub fn as_text(out: &mut impl Write, detail: &JobDetail) -> io::Result<()> {
         }
     }
     let [errors, logs] = [&detail.errors, &detail.logs].map(|lines| lines.iter().map(text).collect::<Vec<_>>());
-    for (heading, lines) in [("children", &detail.children), ("errors", &errors), ("log", &logs)] {
+    for (heading, lines) in
+        [("children", &detail.children), ("runs", &run_lines(detail)), ("errors", &errors), ("log", &logs)]
+    {
         if !lines.is_empty() {
             writeln!(out, "{heading}:")?;
         }

@@ -109,7 +109,10 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
             }
         },
         Operation::Jobs(options) => jobs::list(&connect().await?, options).await,
-        Operation::Job { queue, id, json } => jobs::show(&connect().await?, &queue, &id, json).await,
+        Operation::Job { queue, id, removed: true, json } => {
+            jobs::show_removed(&connect().await?, &queue, &id, json).await
+        }
+        Operation::Job { queue, id, removed: false, json } => jobs::show(&connect().await?, &queue, &id, json).await,
         Operation::Why(options) => why::run(&connect().await?, &address, &options).await,
         Operation::Release(mut options) => {
             release::release(&select(&mut options.queue).await?, &address, &options, recorder).await

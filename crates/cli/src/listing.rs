@@ -84,7 +84,7 @@ impl<'a, T> Listing<'a, T> {
         }
         let Some(queue) = self.queue.filter(|_| !self.has_rows) else { return page };
         match page {
-            Ok(None) if self.pages.omissions().is_empty() => {
+            Ok(None) if self.pages.omissions().iter().all(|omission| matches!(omission, Omission::LogGaps(_))) => {
                 self.unknown_queue = queue_name::check(self.backend, queue).await?;
                 Ok(None)
             }
@@ -148,12 +148,19 @@ impl<'a, T> Listing<'a, T> {
     }
 
     /// Writes to stderr why the list is incomplete, and returns the exit code, which is 0 only if the list has every row that the
-    /// user may read. On a shared server, a user is often limited to some of the queues on purpose.
+    /// user may read. On a shared server, a user is often limited to some of the queues on purpose. A gap that a crash has left
+    /// in the add log is permanent, so it only gets a warning too.
     pub fn finish(&self) -> u8 {
         self.incomplete_note().inspect(|reasons| onceover_terminal::warn(reasons));
-        let is_forbidden =
-            |omission: &_| matches!(omission, Omission::ForbiddenQueues { .. } | Omission::HiddenQueues(_));
-        if self.omissions().iter().all(is_forbidden) { 0 } else { FAILURE }
+        if self.is_incomplete() { FAILURE } else { 0 }
+    }
+
+    /// Returns whether the list lacks rows for a reason that fails the command.
+    pub fn is_incomplete(&self) -> bool {
+        let is_expected = |omission: &_| {
+            matches!(omission, Omission::ForbiddenQueues { .. } | Omission::HiddenQueues(_) | Omission::LogGaps(_))
+        };
+        !self.omissions().iter().all(is_expected)
     }
 }
 

@@ -58,6 +58,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
         added_at: timestamp(&job["createdAt"]),
         runs_at: timestamp(&job["runAt"]).filter(|_| state == JobState::Delayed),
         started_at: timestamp(&job["startedAt"]),
+        removed_at: None,
         finished_at,
         error: string(&job["failedReason"]).map(Content::from),
         data: json(&job["data"]).unwrap_or_default().into(),

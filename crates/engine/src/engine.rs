@@ -1,7 +1,7 @@
 //! The entry points of `Engine`. `dispatch.rs` routes each command to the file for its family of rules.
 
 use crate::api::command::Command;
-use crate::api::effects::{Effects, Output};
+use crate::api::effects::{Effects, Output, Transition};
 use crate::api::event::{Event, EventKind};
 use crate::api::reply::{Reply, Totals};
 use crate::collections::ranked_set::RankedSet;
@@ -65,6 +65,7 @@ impl Engine {
             queues_to_serve: Vec::new(),
             deliveries: 0,
             evicted_completed: 0,
+            removed_jobs: Vec::new(),
             sweeps_started: false,
             next: 1,
             reserved: 1,
@@ -197,6 +198,9 @@ impl Engine {
         }
         while let Some(queue) = self.queues_to_serve.pop() {
             self.serve_parked(queue, now, effects);
+        }
+        while let Some((generation, at, logs)) = self.removed_jobs.pop() {
+            effects.record(generation, at, Transition::Removed { logs });
         }
         self.notify_queues(now, effects);
     }

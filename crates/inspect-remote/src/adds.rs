@@ -24,6 +24,7 @@ use onceover_explain::text::content::{text_or_size, undecided_note};
 use onceover_explain::text::decision::{OVERWRITTEN, advice, became, script_response, traced_steps};
 use onceover_explain::text::key::stuck_cause;
 use onceover_explain::text::queue_health::PAUSED;
+use onceover_explain::text::record::end_sentence;
 use onceover_explain::text::words::{self, chip, decision_code, is_deduplicated};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -195,7 +196,7 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
     let is_job_gone = add.job.is_some() && state == JobState::Gone;
     let since = match deferred_outcome(connection, seq, add).await? {
         Some(outcome) => Some(outcome),
-        None if is_id_reused => Some("The job no longer exists. A later add reused its ID.".to_owned()),
+        None if is_id_reused => Some(format!("{} A later add reused its ID.", gone_sentence(add))),
         None => current_state(connection, add, state).await?,
     };
     let recorded = connection.backend.load_add(add).await?;
@@ -239,6 +240,11 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
     })
 }
 
+fn gone_sentence(add: &Add) -> String {
+    let end = add.trace.end.as_deref().filter(|end| end.is_removed);
+    end.map_or_else(|| "The job no longer exists.".to_owned(), end_sentence)
+}
+
 fn is_deferred(add: &Add) -> bool {
     matches!(add.decision, Decision::Deferred | Decision::DeferredUpdated)
 }
@@ -260,6 +266,7 @@ async fn current_state(connection: &Connection, add: &Add, state: JobState) -> R
     let job = if is_deferred(add) { format!("Job {}", words::code(id)) } else { "The job".to_owned() };
     let is_paused = connection.cache().queues.get(&add.queue).is_some_and(|queue| queue.is_paused == Some(true));
     let job = match state {
+        JobState::Gone if !is_deferred(add) => gone_sentence(add),
         JobState::Gone => format!("{job} no longer exists."),
         JobState::Completed | JobState::Failed => format!("{job} has {}.", state.as_str()),
         JobState::WaitingChildren => format!("{job} is now waiting for children."),

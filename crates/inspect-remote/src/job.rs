@@ -3,24 +3,27 @@
 use crate::adds::{chip_of, text};
 use crate::connection::Connection;
 use crate::edit::data_mark;
+use crate::lifecycle::lifecycle;
+use crate::local::broker_down;
 use onceover_actions::jobs::refusals;
+use onceover_backend::record::RecordedJob;
 use onceover_backend::{
     Add, Backend, Content, Job, JobAction, JobChange, JobDetail as BackendJob, JobField, JobState, KeyKind, System,
 };
+use onceover_broker::observe::job_record::Worker;
 use onceover_explain::api::request::JobPart;
 use onceover_explain::api::result::not_found;
 use onceover_explain::api::view::{
-    Action, ActionStatus, ApiError, ApiErrorCode, BlockingJob, Family, JobDetail, JobError, JobState as ViewState,
-    LifeSpan, LogLine, Named, NotLoaded, Text, TimeEntry, TimelineEntry,
+    Action, ActionStatus, ApiError, ApiErrorCode, BlockingJob, Family, JobDetail, JobError, JobRow, LogLine, Named,
+    NotLoaded, Text, TimeEntry, TimelineEntry,
 };
 use onceover_explain::query::limits::JOB_ADDS_MAX;
-use onceover_explain::rows::lifecycle::{attempt_outcome, split_at_due, wait_span};
 use onceover_explain::rows::values::split_qualified_id;
 use onceover_explain::text::blocker::{FailedJob, describe, no_children};
 use onceover_explain::text::content::text_or_size;
 use onceover_explain::text::decision::logged_remote_sentence;
 use onceover_explain::text::queue::job_note;
-use onceover_explain::text::words::{backend_state_view, chip_label, count};
+use onceover_explain::text::words::{chip_label, count};
 use serde_json::{Value, json};
 
 /// The fields that a job's record includes.
@@ -28,7 +31,8 @@ const RECORD_FIELDS: [JobField; 5] =
     [JobField::Data, JobField::Options, JobField::Progress, JobField::Result, JobField::Errors];
 
 pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiError> {
-    let detail = read(connection, name).await?;
+    let mut detail = read(connection, name).await?;
+    add_runs(connection, &mut detail).await?;
     let can = action_statuses(connection, &detail.job).await;
     let (blocker, blocker_note) = match blocker(connection, &detail).await {
         Ok(blocker) => (blocker, None),
@@ -40,6 +44,7 @@ pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiE
     let (job, options) = (&detail.job, parsed(&detail.options));
     let mut row = cache.job_row(job, &options);
     row.stalls = detail.stalls.and_then(|stalls| stalls.try_into().ok()).unwrap_or_default();
+    row.disconnected_at = detail.disconnected_at();
     let times =
         [("added", job.added_at), ("runs", job.runs_at), ("started", job.started_at), ("finished", job.finished_at)];
     let times = times.into_iter().filter_map(|(label, at)| Some(TimeEntry { label: label.to_owned(), at: at? }));
@@ -227,38 +232,82 @@ fn option_list(options: &Value) -> Vec<Named> {
     entries.map(|(name, value)| Named { name: name.clone(), value: value.to_string() }).collect()
 }
 
-/// Builds the job's lifecycle. Servers keep the timestamps of the last attempt only.
-fn lifecycle(detail: &BackendJob, options: &Value, now: i64) -> Vec<LifeSpan> {
-    let job = &detail.job;
-    let Some(from) = job.added_at else { return Vec::new() };
-    let has_run = matches!(job.state, JobState::Active | JobState::Completed | JobState::Failed);
-    let to = job.started_at.filter(|_| has_run).or(job.finished_at);
-    let before = |state, text: &str| LifeSpan { from, to, state, text: text.to_owned(), worker: None };
-    let delay = options["delay"].as_i64().unwrap_or_default();
-    let has_all_errors = detail.errors.iter().all(Content::is_loaded);
-    let errors = if has_all_errors {
-        detail.errors.len() as u64
-    } else {
-        job.attempts.map_or(0, |attempts| attempts.saturating_sub(u64::from(job.state == JobState::Completed)))
-    };
-    let mut spans = if errors > u64::from(job.state == JobState::Failed) {
-        vec![before(
-            ViewState::Delayed,
-            "Earlier waits, attempts and backoffs (this server does not record their times)",
-        )]
-    } else if !detail.children.is_empty() {
-        vec![before(ViewState::WaitingChildren, "Waiting for children")]
-    } else if delay > 0 || job.state == JobState::Delayed {
-        split_at_due(before(ViewState::Delayed, "Delayed"), from.saturating_add(delay), now)
-    } else {
-        vec![wait_span(from, to)]
-    };
-    if let Some(from) = job.started_at.filter(|_| has_run) {
-        let (state, text) =
-            attempt_outcome(backend_state_view(job.state), job.error.as_ref().map(text_or_size).as_deref());
-        spans.push(LifeSpan { from, to: job.finished_at, state, text, worker: detail.worker.clone() });
+/// Adds the runs that the local broker has recorded.
+async fn add_runs(connection: &Connection, detail: &mut BackendJob) -> Result<(), ApiError> {
+    let Some(broker) = &connection.broker else { return Ok(()) };
+    let queue = connection.ids.queue(&detail.job.queue).into_owned();
+    let id = detail.job.id.clone();
+    let record = broker
+        .view(move |core| core.add_log.scripted_creator(&queue, &id)?.record.clone())
+        .await
+        .map_err(broker_down)?;
+    if let Some(record) = record.filter(|record| record.removed_at.is_none()) {
+        detail.runs = record.runs.iter().map(|run| run.labeled(Worker::label)).collect();
+        detail.omitted_runs = record.omitted_runs;
     }
-    spans
+    Ok(())
+}
+
+/// Describes a removed job of any library from its record. The only action on it is a replay of its add.
+pub fn removed_detail(recorded: &RecordedJob, row: JobRow, options: Option<Vec<Named>>, now: i64) -> JobDetail {
+    let detail = recorded.to_detail();
+    let stored_options = parsed(&detail.options);
+    let times = [
+        ("added", Some(recorded.added_at)),
+        ("started", detail.job.started_at),
+        ("finished", recorded.finished_at),
+        ("removed", recorded.removed_at),
+    ];
+    let mut errors = Vec::new();
+    for run in recorded.runs.iter().filter(|run| run.error.is_some()) {
+        let message = run.error.clone().unwrap_or_default();
+        errors.insert(
+            0,
+            JobError {
+                attempt: errors.len() as u32 + 1,
+                at: run.ended_at,
+                message,
+                stack: run.stack.clone().unwrap_or_default(),
+            },
+        );
+    }
+    if let Some(message) =
+        recorded.error.clone().filter(|error| errors.first().is_none_or(|last| last.message != *error))
+    {
+        errors.insert(
+            0,
+            JobError { attempt: errors.len() as u32 + 1, at: recorded.finished_at, message, stack: String::new() },
+        );
+    }
+    let complete = |value: &Content| Text { complete: true, ..text(&text_or_size(value).as_ref().into()) };
+    JobDetail {
+        revision: 0,
+        now,
+        row,
+        priority: 0,
+        options: options.unwrap_or_else(|| option_list(&stored_options)),
+        times: times
+            .into_iter()
+            .filter_map(|(label, at)| Some(TimeEntry { label: label.to_owned(), at: at? }))
+            .collect(),
+        life: lifecycle(&detail, &stored_options, now),
+        in_flow: false,
+        family: Family::default(),
+        generation: 0,
+        data_mark: String::new(),
+        add_seq: Some(recorded.seq),
+        progress: None,
+        data: if recorded.data.is_loaded() { text(&recorded.data) } else { complete(&recorded.data) },
+        result: recorded.result.as_ref().map(complete),
+        errors,
+        timeline: timeline(&detail.job, &[]),
+        logs: logs(&detail),
+        raw: complete(&record(&detail).to_string().into()),
+        not_loaded: Vec::new(),
+        note: None,
+        blocker: None,
+        can: Vec::new(),
+    }
 }
 
 /// Splits each loaded error into its first line and its stack trace, newest attempt first.

@@ -145,6 +145,7 @@ fn search(connection: &Connection, query: &JobsQuery, filter: &Filter<Field>) ->
 pub fn backend_query(connection: &Connection, query: &JobsQuery, filter: &Filter<Field>) -> BackendQuery {
     let is_selected = |candidate: &JobState| Some(backend_state_view(*candidate)) == query.state;
     BackendQuery {
+        removed: false,
         queue: query.queue.as_ref().map(|queue| connection.cache().names.qualified(queue)),
         states: JobState::LISTED.into_iter().filter(is_selected).collect(),
         search: None,
@@ -234,7 +235,7 @@ impl Cache {
         let missing = missing_jobs_note(&search.omissions, search.unsearched);
         let counted = is_counted_by_server || (is_complete && missing.is_none());
         let notes = progress.into_iter().chain(missing);
-        JobsPage {
+        JobsPage { removed: None,
             revision: self.revision,
             now: self.now(),
             next: (!is_complete || end < search.rows.len()).then(|| end.to_string()),

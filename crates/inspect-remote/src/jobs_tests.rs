@@ -8,6 +8,7 @@ use onceover_explain::api::view::{Action, ActionResult, JobState as State, Reply
 
 fn job(id: &str, state: JobState, data: &str) -> JobDetail {
     let job = Job {
+        removed_at: None,
         queue: queue(),
         id: id.to_owned(),
         name: "ship".to_owned(),
@@ -27,6 +28,8 @@ fn job(id: &str, state: JobState, data: &str) -> JobDetail {
         data: data.into(),
     };
     JobDetail {
+        runs: Vec::new(),
+        omitted_runs: 0,
         options: r#"{"attempts":3,"delay":0}"#.into(),
         result: None,
         progress: None,

@@ -25,6 +25,7 @@ mod key_summary;
 mod key_warnings;
 mod keys;
 mod late;
+mod lifecycle;
 mod local;
 mod log;
 mod new_job;
@@ -39,6 +40,7 @@ mod why;
 
 pub use connection::Connection;
 pub use connections::Connections;
+pub use job::removed_detail;
 pub use local::{LocalChanges, LocalCounts, LocalReader};
 pub use new_job::ADD_OPTIONS;
 pub use saved::fields::{build_address, parse_address};

@@ -359,6 +359,7 @@ impl Inspector {
             BrokerQuery::Run => Reply::Run(runs::view(broker).await?),
             BrokerQuery::ExportAdds(request) => Reply::Export(adds::export::export(broker, &request).await?),
             BrokerQuery::Draft { seq } => Reply::Draft(Box::new(compose::draft(broker, seq).await?)),
+            BrokerQuery::JobRecord { id } => Reply::Job(Box::new(jobs::removed::detail(broker, id).await?)),
             BrokerQuery::KeyAlerts => Reply::Attention(alert_groups::view(broker, &self.health).await?),
             BrokerQuery::WhatIf(query) => Reply::WhatIf(Box::new(whatif::view(broker, query).await?)),
             BrokerQuery::WhatIfScenario(query) => Reply::Scenario(Box::new(whatif::scenario(broker, query).await?)),

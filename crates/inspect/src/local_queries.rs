@@ -2,6 +2,7 @@
 
 use crate::Inspector;
 use crate::admin::queues;
+use crate::jobs::removed;
 use crate::query::core_access::read_core;
 use crate::server::merge::{self, List, PerSource};
 use crate::server::{Databases, combine};
@@ -10,10 +11,11 @@ use onceover_backend::QueueSystem::{self, Bunqueue};
 use onceover_broker::CoreView;
 use onceover_explain::api::request::{HistoryQuery, HotspotsQuery, JobsQuery, KeyHistoryQuery, QueueQuery, Request};
 use onceover_explain::api::view::{
-    ApiError, ApiErrorCode, KeyKind, KeyRow, LastDecision, QueuesView, Reply, WhySearch,
+    ApiError, ApiErrorCode, JobState, KeyKind, KeyRow, LastDecision, QueuesView, Reply, WhySearch,
 };
 use onceover_explain::query::limits::PAGE_ROWS_MAX;
 use onceover_explain::rows::add::client_name;
+use onceover_explain::rows::values::split_qualified_id;
 use onceover_explain::text::words::chip;
 
 pub(crate) fn system_of(queue: &str) -> QueueSystem {
@@ -36,6 +38,9 @@ impl Inspector {
         }
         let system = match query {
             QueueQuery::Keys(query) => return Box::pin(self.merged(&query)).await.map(Reply::Keys),
+            QueueQuery::Jobs(query @ JobsQuery { removed: Some(_), .. }) => {
+                return Box::pin(self.with_removed(query)).await;
+            }
             QueueQuery::Jobs(query @ JobsQuery { queue: None, .. }) => {
                 return Box::pin(self.merged(&query)).await.map(Reply::Jobs);
             }
@@ -159,6 +164,18 @@ impl Inspector {
         Ok(merge::join::<L>(pages, next.encode(), notes, &order))
     }
 
+    async fn with_removed(&self, query: JobsQuery) -> Result<Reply, ApiError> {
+        let existing = removed::existing_query(&query);
+        let page = match &existing.queue {
+            Some(queue) => {
+                JobsQuery::page(self.query_part(system_of(queue), QueueQuery::Jobs(existing.clone())).await?)
+                    .ok_or_else(unexpected_reply)?
+            }
+            None => self.merged(&existing).await?,
+        };
+        removed::complete(self.local_server()?.broker(), query, page).await.map(Reply::Jobs)
+    }
+
     async fn all_queues(&self) -> Result<Reply, ApiError> {
         let mut view = read_core(self.local_server()?.broker(), queues::view).await?;
         for system in self.readable_databases().await?.0.into_keys() {
@@ -224,7 +241,12 @@ fn complete(core: &CoreView<'_>, mut reply: Reply, revision: u64) -> Reply {
             let add = core.add_log.get(detail.row.seq).and_then(|entry| entry.scripted());
             (detail.revision, detail.row.replay_of) = (revision, add.and_then(|add| add.replay_of));
         }
-        Reply::Jobs(page) => page.revision = revision,
+        Reply::Jobs(page) => {
+            page.revision = revision;
+            for row in page.rows.iter_mut().filter(|row| row.state == JobState::Active) {
+                row.disconnected_at = disconnected_at(core, &row.id);
+            }
+        }
         Reply::Job(detail) => detail.revision = revision,
         Reply::JobsPreview(preview) => preview.revision = revision,
         Reply::KeysPreview(preview) => preview.revision = revision,
@@ -233,6 +255,11 @@ fn complete(core: &CoreView<'_>, mut reply: Reply, revision: u64) -> Reply {
         _ => {}
     }
     reply
+}
+
+fn disconnected_at(core: &CoreView<'_>, job: &str) -> Option<i64> {
+    let (queue, id) = split_qualified_id(job)?;
+    core.add_log.scripted_creator(&queue, id)?.record.as_ref()?.current_run()?.disconnected_at
 }
 
 fn last_decision(core: &CoreView<'_>, row: &KeyRow) -> Option<LastDecision> {

@@ -6,6 +6,7 @@ use crate::local_queries::{system_of, unexpected_reply};
 use crate::query::core_access::read_core;
 use crate::query::local_key;
 use crate::server::combine::join_notes;
+use crate::server::redis_lists::record_row;
 use crate::server::redis_lists::{add_row, key_row};
 use crate::why::{address, ask_broker};
 use crate::{Inspector, LocalServer};
@@ -84,12 +85,19 @@ pub fn explain_adds(core: &CoreView<'_>, page: &mut Value) {
     for row in page["adds"].as_array_mut().into_iter().flatten() {
         let Some(entry) = row["seq"].as_u64().and_then(|seq| core.add_log.get(seq)) else { continue };
         let add = entry.to_add();
+        let has_record = row.get("record").is_some();
         if let Some(scripted) = entry.scripted() {
             *row = local_key::queue(&scripted.queue).in_json(add_row(&add));
             row["dataBytes"] = entry.data_bytes.into();
         } else if let Some(fields) = row.as_object_mut() {
             fields.retain(|name, _| name != "trace");
             fields.extend(advice(&add).map(|advice| ("advice".to_owned(), advice.into())));
+        }
+        if let Some(end) = &add.trace.end {
+            row["end"] = json!(end);
+        }
+        if has_record {
+            row["record"] = entry.recorded_job().as_ref().map(record_row).into();
         }
     }
 }

@@ -2,10 +2,11 @@
 
 use crate::query::core_access::read_core;
 use crate::query::{local_key, local_queue};
+use crate::server::combine::join_notes;
 use onceover_actions::queue_name;
 use onceover_actions::why::recent::{RecentAdds, is_relevant};
 use onceover_actions::why::{EMPTY_TEXT, Facts, is_held_in, search_result};
-use onceover_backend::{Add, QueueName, Refusal, System};
+use onceover_backend::{Add, Omission, QueueName, Refusal, System};
 use onceover_broker::observe::add_log::{AddEntry, LoggedAdd};
 use onceover_broker::{BrokerHandle, BrokerStatus, CoreView};
 use onceover_connect::ServerUrl;
@@ -16,6 +17,7 @@ use onceover_engine::model::key::DecisionCode;
 use onceover_explain::api::result::not_found;
 use onceover_explain::api::view::{ApiError, ApiErrorCode, Why, WhySearch};
 use onceover_explain::query::limits::WHY_LOCAL_QUEUES_MAX;
+use onceover_explain::text::content::incomplete_note;
 use onceover_explain::text::decision::logged_sentence;
 
 use onceover_explain::text::words::{backend_state, visible};
@@ -128,6 +130,8 @@ fn recent_adds(core: &CoreView<'_>, queue: &str, text: &str) -> RecentAdds {
             break;
         }
     }
+    recent.note =
+        join_notes([recent.note.take(), incomplete_note(Omission::log_gaps(core.add_log.gaps()).as_slice(), "add")]);
     recent
 }
 

@@ -20,6 +20,9 @@ pub trait Observer {
         None
     }
 
+    /// Logs events that no commit carries.
+    fn log(&self, _events: Vec<ScriptEvent>) {}
+
     /// Returns a page of the add log, unless there is no log.
     fn read_adds(&self, _request: PageRequest) -> Option<Reply> {
         None
@@ -52,11 +55,11 @@ pub trait Host: Observer + Send + 'static {
     /// Returns all rows, in the order that [`onceover_keyspace::Keyspace::load`] needs.
     fn load(&self) -> impl Future<Output = Result<(DataVersion, Vec<Change>), String>>;
 
-    /// Stores all changes and logs the events, or does neither. Must fail if the data no longer has the version that was loaded.
+    /// Stores all changes and takes the events for the log, or does neither. Must fail if the data no longer has the version that was loaded.
     fn commit(
         &self,
         version: DataVersion,
         changes: Vec<Change>,
-        events: Vec<ScriptEvent>,
+        events: &mut Vec<ScriptEvent>,
     ) -> impl Future<Output = Result<(), CommitError>>;
 }

@@ -262,8 +262,10 @@ async fn commit<H: Host>(shared: &Shared<H>) -> Result<bool, CommitError> {
     }
     let Some(changes) = shared.server.borrow_mut().begin_commit() else { return Ok(false) };
     shared.wake();
-    let events = shared.server.borrow_mut().take_events();
-    shared.host.commit(shared.loaded_version.get(), changes, events).await?;
+    let mut events = shared.server.borrow_mut().take_events();
+    let committed = shared.host.commit(shared.loaded_version.get(), changes, &mut events).await;
+    shared.server.borrow_mut().return_events(events);
+    committed?;
     shared.server.borrow_mut().committed();
     shared.wake();
     Ok(true)

@@ -44,7 +44,12 @@ impl Host for Arc<Disk> {
         if self.is_unreadable.load(SeqCst) { Err("unreadable".to_owned()) } else { Ok(loaded) }
     }
 
-    async fn commit(&self, version: DataVersion, changes: Vec<Change>, _: Vec<ScriptEvent>) -> Result<(), CommitError> {
+    async fn commit(
+        &self,
+        version: DataVersion,
+        changes: Vec<Change>,
+        _: &mut Vec<ScriptEvent>,
+    ) -> Result<(), CommitError> {
         if self.is_full.load(SeqCst) || version != *self.version.borrow() {
             return Err(CommitError { message: "the disk is full".to_owned(), is_locked: false });
         }

@@ -7,8 +7,10 @@
 use crate::client::{Client, ClientId};
 use crate::resp::{Encoder, Protocol};
 use crate::state::State;
+use onceover_broker::observe::scripted::ScriptEvent;
 use onceover_keyspace::{Bytes, Command, Error, Reply, Wait, pack_fields};
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 #[derive(Default, PartialEq, Eq)]
 pub(crate) enum Storage {
@@ -90,6 +92,32 @@ impl State {
             let check: [&[u8]; 3] = [b"hexists", job, b"opts"];
             let reply = Command::find(check[0]).map(|command| self.keyspace.execute(db, command, &check).0);
             self.client().is_worker = reply == Some(Reply::Integer(1));
+        }
+    }
+
+    /// Logs the adds that get `error`, among those of a failed commit and those since. The others run again, and are logged then.
+    pub(crate) fn log_uncommitted(&mut self, failed: Vec<ScriptEvent>, error: Option<&Error>) {
+        let workers: Vec<_> = self
+            .clients
+            .values()
+            .filter(|client| client.is_worker)
+            .filter_map(|client| Some(client.identity.as_ref()?.peer))
+            .collect();
+        let mut logged = Vec::new();
+        for event in failed.into_iter().chain(self.events.drain(..)) {
+            match (event, error) {
+                (ScriptEvent::Add(add, source), Some(error))
+                    if add.peer.is_none_or(|peer| !workers.contains(&peer)) =>
+                {
+                    let rejected = add.rejected_by_storage(error.0.trim_start_matches("ERR "));
+                    logged.push(ScriptEvent::Add(Arc::new(rejected), source));
+                }
+                (event @ ScriptEvent::Disconnected(_), _) => logged.push(event),
+                _ => {}
+            }
+        }
+        if let Some(observer) = self.observer.as_ref().filter(|_| !logged.is_empty()) {
+            observer.log(logged);
         }
     }
 

@@ -140,6 +140,9 @@ impl Server {
         state.all_clients_bytes -= client.counted_bytes;
         if let Some(identity) = client.identity {
             identity.mark_disconnected();
+            if client.is_worker {
+                state.events.push(ScriptEvent::Disconnected(identity.conn));
+            }
             state.report_change();
         }
     }
@@ -280,7 +283,13 @@ impl Server {
         std::mem::take(&mut self.events)
     }
 
+    /// Takes back the events that the commit has not logged.
+    pub(crate) fn return_events(&mut self, events: Vec<ScriptEvent>) {
+        self.events = events;
+    }
+
     pub fn committed(&mut self) {
+        self.events.clear();
         self.executor.state().keyspace.committed();
         if let Some(batch) = self.committing.take() {
             self.release(batch);
@@ -295,7 +304,7 @@ impl Server {
         let mut state = self.executor.state();
         state.storage = Storage::Paused;
         state.keyspace.roll_back();
-        state.events.clear();
+        state.log_uncommitted(std::mem::take(&mut self.events), error);
         let ids: Vec<ClientId> = state.clients.keys().copied().collect();
         ids.iter().for_each(|id| state.requeue(*id, error));
         state.woken.extend(ids);

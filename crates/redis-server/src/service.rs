@@ -242,6 +242,10 @@ impl Observer for BrokerHost {
         Some(self.broker.identify_client(peer, local))
     }
 
+    fn log(&self, events: Vec<ScriptEvent>) {
+        self.broker.log_scripts(events);
+    }
+
     fn read_adds(&self, request: PageRequest) -> Option<Reply> {
         request.read(&self.broker)
     }
@@ -272,7 +276,7 @@ impl Host for BrokerHost {
         &self,
         version: DataVersion,
         changes: Vec<Change>,
-        events: Vec<ScriptEvent>,
+        events: &mut Vec<ScriptEvent>,
     ) -> Result<(), CommitError> {
         // The commit notifies the UI, whose next request must find the count changed.
         self.changes.fetch_add(1, Ordering::SeqCst);

@@ -74,6 +74,10 @@ pub(crate) struct State {
 pub(crate) struct ScriptRun {
     pub(crate) is_read_only: bool,
     pub(crate) has_written: bool,
+    /// The ID of a schedule's next run that the script found in use.
+    pub(crate) duplicated_run: Option<Bytes>,
+    /// The ID and due time of the last job that the script delayed.
+    pub(crate) delayed: Option<(Bytes, i64)>,
     /// The length of each subscriber's output before the script's first message to it. `None` between scripts.
     pub(crate) recipients: Option<BTreeMap<ClientId, usize>>,
 }

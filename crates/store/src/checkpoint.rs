@@ -63,6 +63,20 @@ impl Checkpoints {
         self.checkpoint_inline(conn, 0);
     }
 
+    /// Checkpoints the WAL and truncates its file, which still has pages that were overwritten since. A reader can prevent this.
+    pub(crate) fn erase_wal(&mut self, conn: &Connection) {
+        self.runner = match std::mem::replace(&mut self.runner, Runner::Commits) {
+            Runner::Busy(thread) => {
+                Runner::Thread(thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)).0)
+            }
+            at_rest => at_rest,
+        };
+        let truncate = |conn: &Connection| {
+            conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0)).is_ok_and(|is_busy: bool| !is_busy)
+        };
+        log_error(restart_wal(conn, truncate));
+    }
+
     /// Requests a checkpoint regardless of the WAL size, so that the file shrinks.
     pub(crate) fn request(&mut self) {
         self.due_at = 0;

@@ -1,47 +1,119 @@
-//! Persists the newest entries of the add log across restarts. The entries are opaque to this crate.
+//! Stores the add log. Its entries and its state are opaque to this crate.
 
-use rusqlite::Connection;
+use crate::writer::row_id;
+use rusqlite::{Connection, OptionalExtension, Result, Row, params};
 
-/// Replaces the stored entries.
-pub(crate) fn write(conn: &mut Connection, texts: &[String]) -> rusqlite::Result<()> {
-    let all = conn.transaction()?;
-    all.execute("DELETE FROM last_adds", [])?;
-    let mut insert = all.prepare("INSERT INTO last_adds (entry) VALUES (?1)")?;
-    texts.iter().try_for_each(|text| insert.execute([text]).map(drop))?;
-    drop(insert);
-    all.commit()
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StoredAdd {
+    pub number: u64,
+    pub entry: String,
+    pub payload: Option<Vec<u8>>,
 }
 
-/// Removes the entries and returns them in order. Does not write to the file if there are none.
-pub(crate) fn take(conn: &mut Connection) -> rusqlite::Result<Vec<String>> {
-    let all = conn.transaction()?;
-    let mut select = all.prepare("SELECT entry FROM last_adds ORDER BY number")?;
-    let texts: Vec<String> = select.query_map([], |row| row.get(0))?.collect::<rusqlite::Result<_>>()?;
-    drop(select);
-    if !texts.is_empty() {
-        all.execute("DELETE FROM last_adds", [])?;
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct StoredAddLog {
+    /// `None` if no broker has saved a log since the file got format 20.
+    pub state: Option<String>,
+    /// In the order of their numbers.
+    pub adds: Vec<StoredAdd>,
+}
+
+/// The changes of one transaction, which are applied in this order.
+#[derive(Debug, Default)]
+pub struct AddLogChange<'a> {
+    pub deletes_all: bool,
+    pub deleted: &'a [u64],
+    pub written: &'a [StoredAdd],
+    pub state: &'a str,
+}
+
+/// Overwrites what it deletes, so that a cleared log leaves no payload in a free page.
+pub(crate) fn write(conn: &Connection, change: &AddLogChange<'_>) -> Result<()> {
+    conn.pragma_update_and_check(None, "secure_delete", true, |_| Ok(()))?;
+    let written = write_rows(conn, change);
+    conn.pragma_update_and_check(None, "secure_delete", false, |_| Ok(()))?;
+    written
+}
+
+fn write_rows(conn: &Connection, change: &AddLogChange<'_>) -> Result<()> {
+    let transaction = conn.unchecked_transaction()?;
+    write_state(conn, change.state)?;
+    if change.deletes_all {
+        conn.execute("DELETE FROM last_adds", [])?;
     }
-    all.commit()?;
-    Ok(texts)
+    let mut delete = conn.prepare_cached("DELETE FROM last_adds WHERE number = ?1")?;
+    for number in change.deleted {
+        delete.execute([row_id(*number)])?;
+    }
+    let mut put = conn.prepare_cached("REPLACE INTO last_adds (number, entry, payload) VALUES (?1, ?2, ?3)")?;
+    for add in change.written {
+        put.execute(params![row_id(add.number), add.entry, add.payload])?;
+    }
+    transaction.commit()
+}
+
+pub(crate) fn write_state(conn: &Connection, state: &str) -> Result<()> {
+    conn.prepare_cached("REPLACE INTO add_log_state VALUES (1, ?1)")?.execute([state]).map(drop)
+}
+
+pub(crate) fn read(conn: &Connection) -> Result<StoredAddLog> {
+    let state = conn.query_row("SELECT state FROM add_log_state", [], |row| row.get(0)).optional()?;
+    let mut select = conn.prepare("SELECT number, entry, payload FROM last_adds ORDER BY number")?;
+    let adds = select.query_map([], read_add)?.collect::<Result<_>>()?;
+    Ok(StoredAddLog { state, adds })
+}
+
+/// Returns an empty entry for a value of the wrong type, so that one damaged row does not hide the others.
+fn read_add(row: &Row<'_>) -> Result<StoredAdd> {
+    let number: i64 = row.get(0)?;
+    Ok(StoredAdd {
+        number: number.cast_unsigned(),
+        entry: row.get(1).unwrap_or_default(),
+        payload: row.get(2).unwrap_or_default(),
+    })
 }
 
 #[cfg(test)]
 mod last_adds_tests {
+    use super::{AddLogChange, StoredAdd, StoredAddLog};
     use crate::fixtures::TempDir;
-    use crate::{SqliteStore, Storage};
+    use crate::{SqliteStore, Storage, with_suffix};
+
+    fn add(number: u64, entry: &str) -> StoredAdd {
+        StoredAdd { number, entry: entry.to_owned(), payload: None }
+    }
 
     #[test]
-    fn saved_adds_are_returned_once_at_the_next_start() {
+    fn changes_remain_after_they_are_loaded() {
         let folder = TempDir::new();
-        let open = || Box::new(SqliteStore::open(&folder.file()).unwrap());
-        let mut store = open();
-        assert_eq!(store.take_add_log().unwrap(), [""; 0]);
-        store.save_add_log(&["old".to_owned()]).unwrap();
-        let texts = ["{\"a\": 1}", "注文"].map(str::to_owned);
-        store.save_add_log(&texts).unwrap();
-        store.close().unwrap();
-        let mut store = open();
-        assert_eq!(store.take_add_log().unwrap(), texts);
-        assert_eq!(store.take_add_log().unwrap(), [""; 0]);
+        let mut store = SqliteStore::open(&folder.file()).unwrap();
+        assert_eq!(store.load_add_log().unwrap(), StoredAddLog::default());
+        store.save_add_log(&AddLogChange { written: &[add(1, "a"), add(2, "b")], ..AddLogChange::default() }).unwrap();
+        let written = [StoredAdd { payload: Some(vec![0, 1]), ..add(2, "注文") }, add(7, "c")];
+        store
+            .save_add_log(&AddLogChange { deleted: &[1], written: &written, state: "saved", deletes_all: false })
+            .unwrap();
+        store.stage_add_log_state("staged".to_owned());
+        assert_eq!(store.load_add_log().unwrap().state.unwrap(), "saved");
+        store.commit_keyspace(&[]).unwrap();
+        assert_eq!(
+            store.load_add_log().unwrap(),
+            StoredAddLog { state: Some("staged".to_owned()), adds: written.to_vec() }
+        );
+    }
+
+    #[test]
+    fn a_cleared_log_leaves_no_bytes_behind() {
+        let folder = TempDir::new();
+        let mut store = SqliteStore::open(&folder.file()).unwrap();
+        for repeats in [10, 5_000, 20] {
+            let written: Vec<StoredAdd> = (1..50).map(|number| add(number, &"hunter".repeat(repeats))).collect();
+            store.save_add_log(&AddLogChange { written: &written, ..AddLogChange::default() }).unwrap();
+        }
+        store.save_add_log(&AddLogChange { deletes_all: true, ..AddLogChange::default() }).unwrap();
+        for suffix in ["", "-wal"] {
+            let bytes = std::fs::read(with_suffix(&folder.file(), suffix)).unwrap();
+            assert!(!bytes.windows(6).any(|part| part == b"hunter"), "the file with the suffix `{suffix}`");
+        }
     }
 }

@@ -52,6 +52,7 @@ pub use backup_path::{BackupPathError, check_backup_source, check_backup_target}
 pub use connect::real_path;
 pub use error::{StoreError, program};
 pub use identify::{HEADER_BYTES, MAGIC, file_uri, open_immutable};
+pub use last_adds::{AddLogChange, StoredAdd, StoredAddLog};
 pub use lock_file::{owner_only_options, with_suffix};
 pub use memory::{MEMORY_PATH, MemoryStore};
 pub use records::HistoryChange;
@@ -223,20 +224,23 @@ pub trait Storage: Send {
         Ok(())
     }
 
-    /// Saves add log entries for the next start, replacing any saved earlier.
+    /// Changes the stored add log between two commits. Does not wait for another program's lock.
     ///
     /// # Errors
-    /// The file cannot be written.
-    fn save_add_log(&mut self, _texts: &[String]) -> Result<(), StoreError> {
+    /// The file cannot be written. Nothing has changed.
+    fn save_add_log(&mut self, _change: &AddLogChange<'_>) -> Result<(), StoreError> {
         Ok(())
     }
 
-    /// Removes the entries that `save_add_log` saved, and returns them in order.
+    /// Adds the state of the add log to the next commit, whether that is the engine's or the keyspace's.
+    fn stage_add_log_state(&mut self, _state: String) {}
+
+    /// Reads the add log.
     ///
     /// # Errors
-    /// The file cannot be read or written.
-    fn take_add_log(&mut self) -> Result<Vec<String>, StoreError> {
-        Ok(Vec::new())
+    /// The file cannot be read.
+    fn load_add_log(&self) -> Result<StoredAddLog, StoreError> {
+        Ok(StoredAddLog::default())
     }
 
     /// Updates the history or the muted alerts between two commits. Does not wait for another program's lock.
@@ -395,12 +399,16 @@ impl Storage for Box<dyn Storage> {
         (**self).read(blobs, take)
     }
 
-    fn save_add_log(&mut self, texts: &[String]) -> Result<(), StoreError> {
-        (**self).save_add_log(texts)
+    fn save_add_log(&mut self, change: &AddLogChange<'_>) -> Result<(), StoreError> {
+        (**self).save_add_log(change)
     }
 
-    fn take_add_log(&mut self) -> Result<Vec<String>, StoreError> {
-        (**self).take_add_log()
+    fn stage_add_log_state(&mut self, state: String) {
+        (**self).stage_add_log_state(state);
+    }
+
+    fn load_add_log(&self) -> Result<StoredAddLog, StoreError> {
+        (**self).load_add_log()
     }
 
     fn record(&mut self, record: HistoryChange<'_>) -> Result<(), StoreError> {

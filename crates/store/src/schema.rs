@@ -19,7 +19,7 @@ pub const NEWEST: u32 = MIGRATIONS.len() as u32;
 /// Step n migrates format n - 1 to format n.
 const MIGRATIONS: &[&str] = &[
     FORMAT_1, FORMAT_2, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11,
-    FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, FORMAT_16, FORMAT_17, FORMAT_18, FORMAT_19,
+    FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, FORMAT_16, FORMAT_17, FORMAT_18, FORMAT_19, FORMAT_20,
 ];
 
 const FORMAT_1: &str = "
@@ -388,6 +388,16 @@ CREATE TABLE redis_elements (
 
 /// Small stream entries can share a row of `redis_elements`, which older programs cannot read. Existing rows stay valid.
 const FORMAT_19: &str = "";
+
+/// The add log is stored as it grows, and `last_adds.number` is an entry's sequence number. The broker renumbers the existing rows when it
+/// finds no row in `add_log_state`.
+const FORMAT_20: &str = "
+ALTER TABLE last_adds ADD COLUMN payload BLOB; -- a large payload, which entry then leaves out
+CREATE TABLE add_log_state (
+    id INTEGER PRIMARY KEY,                 -- always 1
+    state TEXT NOT NULL                     -- the reserved sequence numbers and the log's gaps, as JSON
+);
+";
 
 /// Returns the format version, or 0 if the file has no tables yet.
 pub(crate) fn format(conn: &Connection, file: &Path) -> Result<u32, StoreError> {

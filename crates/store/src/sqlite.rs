@@ -17,7 +17,8 @@ use crate::volume::{self, Access};
 use crate::wal_check::{WalStatus, check_integrity, set_wal_aside, wal_status, without_waiting};
 use crate::writer::{Scratch, Writer, row_id};
 use crate::{
-    BlobKind, CHUNK_BYTES, LoadOutcome, RowSource, Storage, backup, import_log, keyspace, last_adds, load, permissions,
+    AddLogChange, BlobKind, CHUNK_BYTES, LoadOutcome, RowSource, Storage, StoredAddLog, backup, import_log, keyspace,
+    last_adds, load, permissions,
 };
 use onceover_engine::model::history::Series;
 use onceover_engine::model::ids::Generation;
@@ -59,6 +60,8 @@ pub struct SqliteStore {
     wal: File,
     scratch: Scratch,
     chunks: ChunkStore,
+    /// The state of the add log that the next commit includes.
+    add_log_state: Option<String>,
     pub(crate) warnings: Vec<String>,
     pub(crate) lock: FileLock,
 }
@@ -96,6 +99,7 @@ impl SqliteStore {
             wal,
             scratch,
             chunks,
+            add_log_state: None,
             warnings: warnings_before,
             lock,
         };
@@ -195,13 +199,13 @@ impl Storage for SqliteStore {
 
     fn commit_rows(&mut self, durable: bool, rows: &mut RowSource<'_>) -> Result<(), StoreError> {
         self.begin_write(|conn| run(conn, BEGIN))?;
-        let SqliteStore { conn, checkpoints, file, wal, scratch, chunks, .. } = self;
+        let SqliteStore { conn, checkpoints, file, wal, scratch, chunks, add_log_state, .. } = self;
         let failed = |cause| StoreError::from_sqlite("write to", file, cause);
         let mut write = || {
             let mut writer = Writer::new(conn, file, scratch, chunks);
             rows(&mut |change| writer.write(&change))?;
             drop(writer);
-            chunks.sweep(conn).and_then(|()| run(conn, "COMMIT")).map_err(failed)?;
+            chunks.sweep(conn).and_then(|()| commit(conn, add_log_state)).map_err(failed)?;
             // Equivalent to `PRAGMA synchronous=FULL`. That must be set before the transaction begins, but whether the commit is durable is
             // known only now.
             if durable { wal.sync_data().map_err(|cause| StoreError::from_io("write to", file, cause)) } else { Ok(()) }
@@ -284,13 +288,24 @@ impl Storage for SqliteStore {
         all().map_err(self.read_error())
     }
 
-    fn save_add_log(&mut self, texts: &[String]) -> Result<(), StoreError> {
+    fn save_add_log(&mut self, change: &AddLogChange<'_>) -> Result<(), StoreError> {
         self.ensure_file()?;
-        last_adds::write(&mut self.conn, texts).map_err(|cause| StoreError::from_sqlite("write to", &self.file, cause))
+        let written = without_waiting(&self.conn, || last_adds::write(&self.conn, change));
+        written.map_err(|cause| StoreError::from_sqlite("write to", &self.file, cause))?;
+        self.add_log_state = None;
+        if change.deletes_all {
+            self.checkpoints.erase_wal(&self.conn);
+        }
+        self.checkpoints.poll(&self.conn);
+        Ok(())
     }
 
-    fn take_add_log(&mut self) -> Result<Vec<String>, StoreError> {
-        last_adds::take(&mut self.conn).map_err(|cause| StoreError::from_sqlite("read from", &self.file, cause))
+    fn stage_add_log_state(&mut self, state: String) {
+        self.add_log_state = Some(state);
+    }
+
+    fn load_add_log(&self) -> Result<StoredAddLog, StoreError> {
+        last_adds::read(&self.conn).map_err(self.read_error())
     }
 
     fn record(&mut self, record: HistoryChange<'_>) -> Result<(), StoreError> {
@@ -333,7 +348,9 @@ impl Storage for SqliteStore {
 
     fn commit_keyspace(&mut self, changes: &[Change]) -> Result<(), StoreError> {
         self.begin()?;
-        if let Err(cause) = keyspace::write(&self.conn, changes).and_then(|()| run(&self.conn, "COMMIT")) {
+        if let Err(cause) =
+            keyspace::write(&self.conn, changes).and_then(|()| commit(&self.conn, &mut self.add_log_state))
+        {
             let error = StoreError::from_sqlite("write to", &self.file, cause);
             self.rollback()?;
             return Err(error);
@@ -369,6 +386,19 @@ fn open_wal(file: &Path) -> Result<File, StoreError> {
 /// Runs a statement that has no parameters and returns no rows.
 fn run(conn: &Connection, statement: &str) -> rusqlite::Result<()> {
     conn.prepare_cached(statement)?.execute([]).map(drop)
+}
+
+/// Commits the open transaction with the staged state of the add log. If only that state cannot be written, the commit goes ahead.
+fn commit(conn: &Connection, add_log_state: &mut Option<String>) -> rusqlite::Result<()> {
+    if let Some(state) = add_log_state
+        && let Err(cause) = last_adds::write_state(conn, state)
+        && conn.is_autocommit()
+    {
+        return Err(cause);
+    }
+    run(conn, "COMMIT")?;
+    *add_log_state = None;
+    Ok(())
 }
 
 /// Creates the database if it is missing, and handles external changes since the last run. Runs before the first connection. Returns

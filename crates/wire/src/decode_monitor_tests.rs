@@ -1,6 +1,7 @@
 //! Tests decoding of the monitoring commands, including each invalid field.
 
 use crate::decode::decode;
+use crate::request::AddsQuery;
 use crate::request::Systems;
 use crate::request::{Monitor, Request};
 use crate::testing::pack;
@@ -22,25 +23,29 @@ fn each_query() {
         (json!({"cmd": "Stats"}), Monitor::Stats),
         (
             json!({"cmd": "ListAdds"}),
-            Monitor::Adds {
+            Monitor::Adds(Box::new(AddsQuery {
                 queue: None,
                 before: None,
                 after: None,
                 limit: 100,
                 system: Systems::Bunqueue,
                 ascending: false,
-            },
+                removed: false,
+                job_id: None,
+            })),
         ),
         (
             json!({"cmd": "ListAdds", "queue": "q", "before": 9, "after": 3, "limit": 5_000, "asc": true}),
-            Monitor::Adds {
+            Monitor::Adds(Box::new(AddsQuery {
                 queue: Some("q".into()),
                 before: Some(9),
                 after: Some(3),
                 limit: 1_000,
                 system: Systems::Bunqueue,
                 ascending: true,
-            },
+                removed: false,
+                job_id: None,
+            })),
         ),
         (json!({"cmd": "Metrics"}), Monitor::Metrics),
         (json!({"cmd": "Metrics", "queue": "q", "type": "completed", "start": 0, "end": -1}), minutes(false, 0, None)),

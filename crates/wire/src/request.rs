@@ -100,22 +100,30 @@ pub enum Monitor {
     /// Does nothing, because the broker keeps no event log.
     TrimEvents,
     /// `ListAdds`, which returns the add log, newest first.
-    Adds {
-        queue: Option<Arc<str>>,
-        /// Only adds with a lower number.
-        before: Option<u64>,
-        /// Only adds with a higher number.
-        after: Option<u64>,
-        limit: usize,
-        /// Start with the oldest add in the range instead of the newest.
-        ascending: bool,
-        system: Systems,
-    },
+    Adds(Box<AddsQuery>),
     /// `ListAdds` with `summary`, which describes the BullMQ and Bull queues instead. An older broker ignores that field, whereas it would
     /// report a new command as a client's error.
     RedisSummary {
         with_job_ids: bool,
     },
+}
+
+/// The fields of `ListAdds`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AddsQuery {
+    pub queue: Option<Arc<str>>,
+    /// Only adds with a lower number.
+    pub before: Option<u64>,
+    /// Only adds with a higher number.
+    pub after: Option<u64>,
+    pub limit: usize,
+    /// Start with the oldest add in the range instead of the newest.
+    pub ascending: bool,
+    pub system: Systems,
+    /// Only adds whose job has been removed.
+    pub removed: bool,
+    /// Only adds that created a job with this ID.
+    pub job_id: Option<String>,
 }
 
 /// The queues that a list covers. BullMQ includes Bull.

@@ -8,6 +8,7 @@
   import DrawerAnswer from '../components/DrawerAnswer.svelte';
   import Sentence from '../components/Sentence.svelte';
   import Highlighted from '../controls/Highlighted.svelte';
+  import { removedId } from '../jobs/removed';
   import KeyHistory from '../keys/KeyHistory.svelte';
   import { supports } from '../lib/capabilities';
   import { provideCurrentRow } from '../lib/currentRow.svelte';
@@ -47,7 +48,10 @@
   afterToast(() => void detail.load(fetchAdd, false));
 
   function linksOf(row: AddRow): [string, string][] {
-    const links = jobLinks(row.jobId);
+    const links = jobLinks(row.jobId).map(([text, href]): [string, string] => [
+      text,
+      row.end?.isRemoved ? hrefTo('jobs', { open: removedId(row.seq) }) : href,
+    ]);
     if (hasKey(row)) links.push([row.idText, hrefTo('keys', { open: joinKey(row.queue, row.idText) })]);
     return links;
   }
@@ -68,7 +72,7 @@
     <p class="callout tone-danger notice" role="alert">{detail.error}</p>
   {/if}
   {#if add}
-    {@const row = add.isJobGone ? { ...add.row, jobId: null } : add.row}
+    {@const row = add.isJobGone && !add.row.end?.isRemoved ? { ...add.row, jobId: null } : add.row}
     <DrawerAnswer
       tone={toneOf(row)}
       icon={CHIPS[row.chip].icon}

@@ -3,11 +3,11 @@
   import type { AddRow } from '../bindings/AddRow';
   import Sentence from '../components/Sentence.svelte';
   import { plainText } from '../lib/textWidth';
-  import { isOrdinary, sentenceLines, toneOf, warningLines, warningOf } from './decision';
+  import { hasFailed, isOrdinary, sentenceLines, sentenceOf, toneOf, warningLines, warningOf } from './decision';
 
   let { row, width, compact }: { row: AddRow; width: number; compact: boolean } = $props();
 
-  const sentence = $derived(row.short);
+  const sentence = $derived(sentenceOf(row));
   const word = $derived(isOrdinary(row) ? '' : row.lead);
   const warning = $derived(warningOf(row));
   const lines = $derived(compact ? 1 : sentenceLines(row, width));
@@ -29,6 +29,7 @@
 </p>
 {#if warning}<p
     class="warning"
+    class:failed={hasFailed(row)}
     class:compact
     class:wraps={!compact}
     style:--lines={warningLines(row, width)}
@@ -58,6 +59,9 @@
     color: var(--warn);
     font-size: 12px;
     line-height: 18px;
+  }
+  .failed {
+    color: var(--danger);
   }
   .compact {
     display: inline;

@@ -2,6 +2,7 @@
 import type { AddRow } from '../bindings/AddRow';
 import { showAddAsCode } from '../code/remoteAdd.svelte';
 import { replayAdd } from '../composer/replay';
+import { removedId } from '../jobs/removed';
 import { askAboutOpenKey } from '../keys/keyActions.svelte';
 import { copyAsCode, replayMany } from '../lib/actions';
 import { supports } from '../lib/capabilities';
@@ -33,7 +34,8 @@ async function showJob({ seq }: AddRow): Promise<void> {
   try {
     const { row, isJobGone } = await ask({ type: 'add', seq });
     if (!isStillHere()) return;
-    if (isJobGone || row.jobId === null) toasts.error('The job of this add no longer exists.');
+    if (row.end?.isRemoved) go('jobs', { open: removedId(seq) });
+    else if (isJobGone || row.jobId === null) toasts.error('The job of this add no longer exists.');
     else go('jobs', { open: row.jobId });
   } catch (reason) {
     toasts.error(`Cannot show the job. ${reason instanceof Error ? reason.message : String(reason)}`);

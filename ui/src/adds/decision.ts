@@ -15,10 +15,18 @@ const WARNING_SCALE = 12 / 13;
 
 /** Returns whether an add simply created a job, so that its row is gray. */
 export function isOrdinary(row: AddRow): boolean {
-  return (row.decision === 'created' || row.decision === 'created.freed') && !row.warn && !row.fault;
+  return (row.decision === 'created' || row.decision === 'created.freed') && !row.warn && !row.fault && !hasFailed(row);
+}
+
+export const hasFailed = (row: AddRow): boolean => row.end?.state === 'failed';
+
+/** Returns a row's sentence, followed by how its job ended. A failure gets a line of its own instead. */
+export function sentenceOf(row: AddRow): string {
+  return row.end && !hasFailed(row) ? `${row.short} ${row.end.label}.` : row.short;
 }
 
 export function toneOf(row: AddRow): Tone {
+  if (hasFailed(row)) return 'danger';
   if (row.chip === 'unknown') return 'gray';
   return row.chip === 'created' && row.warn ? 'warn' : (CHIPS[row.chip].color as Tone);
 }
@@ -35,12 +43,14 @@ export function warningOf(row: AddRow): string {
     return row.decision === 'existing.elsewhere' ? 'No job was created' : `Payload discarded: ${row.lost}`;
   }
   const labels = row.facts.filter((fact) => fact.warn).map((fact) => fact.label);
-  return capitalized(labels.join(', '));
+  const warning = capitalized(labels.join(', '));
+  if (!row.end || !hasFailed(row)) return warning;
+  return `${warning && `${warning}. `}${row.end.label}${row.end.error ? `: ${row.end.error}` : ''}`;
 }
 
 /** Returns the number of lines that a row's sentence takes in `width` px. */
 export function sentenceLines(row: AddRow, width: number): number {
-  const text = row.fault ? `Fault: ${row.fault} .. ${row.short}` : row.short;
+  const text = row.fault ? `Fault: ${row.fault} .. ${sentenceOf(row)}` : sentenceOf(row);
   return Math.min(lineCount(text, Math.max(width - MARGIN_PX, 1)), LINES_MAX);
 }
 

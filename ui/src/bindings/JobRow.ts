@@ -2,6 +2,7 @@
 import type { JobHolder } from "./JobHolder";
 import type { JobKey } from "./JobKey";
 import type { JobState } from "./JobState";
+import type { Removal } from "./Removal";
 import type { SearchMatch } from "./SearchMatch";
 
 export type JobRow = { id: string, 
@@ -48,4 +49,12 @@ largeBytes: number | null,
 /**
  * Whether `attemptsMade` is a placeholder, because the server did not report it.
  */
-attemptsUnknown?: boolean, };
+attemptsUnknown?: boolean, 
+/**
+ * Set if the job no longer exists, and the row comes from the add log.
+ */
+removed?: Removal, 
+/**
+ * When the connection that took an active BullMQ or Bull job closed.
+ */
+disconnectedAt?: number, };

@@ -34,4 +34,8 @@ countsUnknown?: boolean,
 /**
  * Explains why the jobs are not in the requested order.
  */
-unsorted?: string, };
+unsorted?: string, 
+/**
+ * The number of removed jobs that the add log has for the selected queue or for all queues, if the query asks for it.
+ */
+removed?: number, };

@@ -2,9 +2,14 @@
 import type { ExactMatch } from "./ExactMatch";
 import type { JobState } from "./JobState";
 import type { JobsSort } from "./JobsSort";
+import type { RemovedJobs } from "./RemovedJobs";
 
 export type JobsQuery = { queue: string | null, state: JobState | null, filter: string, exactly: ExactMatch | null, 
 /**
  * If absent, jobs are listed in processing order.
  */
-sort?: JobsSort, reverse?: boolean, after: string | null, limit: number, };
+sort?: JobsSort, reverse?: boolean, after: string | null, limit: number, 
+/**
+ * Only the local broker has removed jobs.
+ */
+removed?: RemovedJobs, };

@@ -12,4 +12,8 @@ to: number | null,
 /**
  * The state to draw. For an attempt, this is its outcome.
  */
-state: JobState, text: string, worker: string | null, };
+state: JobState, text: string, worker: string | null, 
+/**
+ * The stack trace of a failed run.
+ */
+stack?: string, };

@@ -19,7 +19,7 @@
   import { ask, followPulse, live } from '../lib/live.svelte';
   import { plainId, route, setParams } from '../lib/route.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
-  import { STATES } from '../lib/words';
+
   import ErrorCard from './ErrorCard.svelte';
   import FlowTree from './FlowTree.svelte';
   import { JOB_ACTIONS, editing, jobName } from './jobActions.svelte';
@@ -27,13 +27,17 @@
   import JobEditor from './JobEditor.svelte';
   import JobFacts from './JobFacts.svelte';
   import JobLogs from './JobLogs.svelte';
-  import { summarize, toneOfJob } from './jobSummary';
+  import { stateWord, summarize, toneOfJob } from './jobSummary';
+  import { readJob } from './removed';
 
   let { id, onclose }: { id: string; onclose: () => void } = $props();
 
   const detail = new Detail<JobDetail>();
-  const fetchJob = () => ask({ type: 'job', id });
-  const whole = (part: JobPart) => (plain: boolean) => ask({ type: 'jobData', id, part, plain });
+  const fetchJob = () => readJob(id);
+  const whole = (part: JobPart) => (plain: boolean) => {
+    const seq = detail.value?.row.removed?.seq;
+    return seq && part === 'data' ? ask({ type: 'addData', seq, plain }) : ask({ type: 'jobData', id, part, plain });
+  };
 
   const job = $derived(detail.value);
   /** The values are those of the `tab` parameter. Any other value, such as `Data`, opens the overview. */
@@ -46,6 +50,7 @@
     { value: 'Raw', label: 'Raw', count: 0 },
   ]);
   const tab = $derived(tabs.find(({ value }) => value === route.place.params.tab)?.value ?? 'Overview');
+  const shownId = $derived(plainId(job?.row.id ?? id));
   const blocker = $derived(job?.blocker);
   const RETRY_CHILD: RowAction<JobRow> = {
     ...jobChangeAction('retryChild', (_, change) => blocker?.id && previewJobChange(change, blocker.id)),
@@ -119,15 +124,15 @@
   </ol>
 {/snippet}
 
-<Drawer label="Job {visible(plainId(id))}" testid="jobs" gone={detail.gone} {onclose}>
+<Drawer label="Job {visible(shownId)}" testid="jobs" gone={detail.gone} {onclose}>
   {#snippet title()}
     <div class="pair">
       <span
-        >Job <span class="subject" class:long={plainId(id).length > 30} data-testid="jobs.id"
-          ><Ident text={plainId(id)} max={72} strong /></span
+        >Job <span class="subject" class:long={shownId.length > 30} data-testid="jobs.id"
+          ><Ident text={shownId} max={72} strong /></span
         ></span
       >
-      <CopyButton text={plainId(id)} what="the job ID" />
+      <CopyButton text={shownId} what="the job ID" />
     </div>
   {/snippet}
 
@@ -143,8 +148,8 @@
     <div class:past={detail.gone || !live.connected}>
       <DrawerAnswer
         tone={blocker ? 'danger' : toneOfJob(row)}
-        icon={STATES[row.state].icon}
-        title={blocker?.title ?? capitalized(STATES[row.state].text)}
+        icon={stateWord(row).icon}
+        title={blocker?.title ?? stateWord(row).text}
         testid="jobs.answer"
       >
         <p class="num">

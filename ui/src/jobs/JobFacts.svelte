@@ -82,6 +82,8 @@
   <dd><a href={hrefTo('jobs', { queue: row.queue })}><QueueName id={row.queue} /></a></dd>
   {#if row.name}<dt>Job name</dt>
     <dd>{visible(row.name)}</dd>{/if}
+  {#if row.key && row.removed}<dt>Key</dt>
+    <dd><Ident text={row.key.key} max={34} /></dd>{/if}
   {#each job.times as time (time.label)}<dt>{capitalized(time.label)}</dt>
     <dd><Moment at={time.at} log /></dd>{/each}
   <dt>Attempts</dt>
@@ -99,7 +101,7 @@
     </dt>
     <dd><code>{visible(option.value)}</code></dd>{/each}
 </dl>
-{#if row.key}
+{#if row.key && !row.removed}
   {@const key = row.key}
   <h3>Deduplication</h3>
   <dl class="facts-list" data-testid="jobs.key" data-key={key.key}>

@@ -3,7 +3,7 @@
   import type { LifeSpan } from '../bindings/LifeSpan';
   import Sentence from '../components/Sentence.svelte';
   import { timeSince } from '../lib/clock.svelte';
-  import { took, visible } from '../lib/format';
+  import { took, visible, visibleLines } from '../lib/format';
   import { plainText } from '../lib/textWidth';
   import { STATES } from '../lib/words';
 
@@ -27,6 +27,10 @@
       <span>
         <Sentence text={span.text} />
         {#if span.worker}<span class="t2 worker">(worker <code>{visible(span.worker)}</code>)</span>{/if}
+        {#if span.stack}<details>
+            <summary class="sub">Stack trace</summary>
+            <pre class="t2" data-testid="jobs.life.stack">{visibleLines(span.stack)}</pre>
+          </details>{/if}
       </span>
       <span class="t2 num length">{took(length(span))}{span.to === null ? ' so far' : ''}</span>
     </li>
@@ -55,6 +59,9 @@
   }
   .worker {
     display: inline-block;
+  }
+  pre {
+    white-space: pre-wrap;
   }
   .length {
     flex: none;

@@ -4,7 +4,7 @@ import type { JobRow } from '../bindings/JobRow';
 import type { JobSelection } from '../bindings/JobSelection';
 import type { JobState } from '../bindings/JobState';
 import { showJobAsCode } from '../code/remoteAdd.svelte';
-import { replayJob } from '../composer/replay';
+import { replayAdd, replayJob } from '../composer/replay';
 import { said } from '../lib/actions';
 import { listFilter } from '../lib/listFilter';
 import { live } from '../lib/live.svelte';
@@ -12,6 +12,7 @@ import { isBullMq } from '../lib/queueId';
 import { connectionState, exactlyOf, go, joinKey, plainId, route, setParams } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { connectedSystem } from '../lib/system';
+import { toasts } from '../lib/toasts.svelte';
 import { STATES, stateVerb } from '../lib/words';
 import { jobChangeAction, previewJobChange, type JobChangeId } from './jobChanges';
 
@@ -69,12 +70,20 @@ export function matching(): JobSelection {
 function many(action: Action, label: (count: string) => string): NonNullable<RowAction<JobRow>['bulk']> {
   return {
     label,
-    run: (selection) =>
-      askForMany(action, selection.all ? matching() : { by: 'ids', ids: selection.rows.map((row) => row.id) }),
+    run: (selection) => {
+      if (selection.all) return askForMany(action, matching());
+      // A job that exists can have the ID of a removed one.
+      const ids = selection.rows.filter((row) => !row.removed).map((row) => row.id);
+      if (ids.length === 0) return void toasts.error('The selected jobs have already been removed.');
+      askForMany(action, { by: 'ids', ids }, ids.length < selection.rows.length ? 'Removed jobs are left out.' : null);
+    },
   };
 }
 
-export const JOB_ACTIONS: RowAction<JobRow>[] = [
+/** The actions that need only a job's record in the add log. */
+const ON_REMOVED = ['replay', 'adds'];
+
+const ACTIONS: RowAction<JobRow>[] = [
   {
     ...jobChangeAction('retry', preview),
     key: 'R',
@@ -111,7 +120,7 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     changes: true,
     can: 'replay',
     needs: 'replay',
-    run: (row) => void said(replayJob(row)),
+    run: (row) => (row.removed ? replayAdd({ seq: row.removed.seq, queue: row.queue }) : void said(replayJob(row))),
   },
   {
     id: 'code',
@@ -151,6 +160,10 @@ export const JOB_ACTIONS: RowAction<JobRow>[] = [
     bulk: many('remove', (n) => `Remove ${n}…`),
   },
 ];
+
+export const JOB_ACTIONS: RowAction<JobRow>[] = ACTIONS.map((action) =>
+  ON_REMOVED.includes(action.id) ? action : { ...action, hidden: (row) => !!row.removed || !!action.hidden?.(row) },
+);
 
 /** "18 waiting, 3 delayed, 1 active". */
 export function byState(rows: JobRow[]): string {

@@ -1,13 +1,22 @@
 // The headline and first sentence of a job's drawer.
 import type { JobRow } from '../bindings/JobRow';
 import { timeSince, timeUntil } from '../lib/clock.svelte';
-import { age, isJustNow, overdue, plural, timeLeft, took, visible } from '../lib/format';
+import { age, capitalized, isJustNow, overdue, plural, timeLeft, took, visible } from '../lib/format';
 import { live } from '../lib/live.svelte';
 import type { Tone } from '../lib/table';
 import { REASONS, STATES } from '../lib/words';
 
+/** Returns the word, icon and color for a job's state. */
+export function stateWord(row: JobRow): (typeof STATES)['active'] {
+  const word = STATES[row.state];
+  if (row.removed && row.state === 'gone') return { ...STATES.waiting, icon: 'trash', text: 'Removed' };
+  if (row.removed) return { ...word, text: `${capitalized(word.text)}, removed` };
+  if (row.disconnectedAt) return { ...word, icon: 'warn', color: 'warn', text: 'Worker disconnected' };
+  return { ...word, text: capitalized(word.text) };
+}
+
 export function toneOfJob(row: JobRow): Tone {
-  const color = STATES[row.state].color;
+  const color = stateWord(row).color;
   return color === 'text2' ? 'gray' : (color as Tone);
 }
 
@@ -20,6 +29,12 @@ function ago(at: number | null): string {
 
 /** Describes a job's state. Times in the text tick when it is used in a component. */
 export function summarize(row: JobRow): string {
+  if (!row.removed) return describeState(row);
+  const removal = `It was removed${ago(row.removed.at)}. This is its record from the add log.`;
+  return `${row.state === 'gone' ? 'The job never finished.' : describeState(row)} ${removal}`;
+}
+
+function describeState(row: JobRow): string {
   const { startedAt, finishedAt, runAt } = row;
   const attempts = row.attemptsUnknown || row.attemptsMade === 0 ? '' : ` after ${plural(row.attemptsMade, 'attempt')}`;
   switch (row.state) {
@@ -29,8 +44,15 @@ export function summarize(row: JobRow): string {
       const runTime = startedAt !== null && finishedAt !== null ? ` and took ${took(finishedAt - startedAt)}` : '';
       return `The job completed${ago(finishedAt)}${runTime}.`;
     }
-    case 'active':
-      return `${row.holder ? `Worker ${visible(row.holder.name)}` : 'A worker'} started the job${ago(startedAt)}.`;
+    case 'active': {
+      const start = `${row.holder ? `Worker ${visible(row.holder.name)}` : 'A worker'} started the job${ago(startedAt)}.`;
+      const closedAt = row.disconnectedAt ?? row.holder?.goneSince ?? null;
+      if (closedAt === null) return start;
+      const outlook = row.holder
+        ? ''
+        : ' Unless it reconnects, the job stalls once its lock has expired and another worker is running.';
+      return `${start} It disconnected${ago(closedAt)}.${outlook}`;
+    }
     case 'delayed': {
       if (runAt === null || !live.connected) return 'The job is waiting for its delay to end.';
       const left = runAt - timeUntil(runAt);

@@ -72,6 +72,7 @@ interface Reads {
   jobs: JobsPage;
   job: JobDetail;
   jobData: Text;
+  jobRecord: JobDetail;
   jobsPreview: JobsPreview;
   flow: FlowView;
   keyHistory: KeyHistory;

@@ -277,10 +277,7 @@
     {:else if overview && overview.counts.adds > 0}
       <p>The add log was cleared. Jobs and keys were not changed. New adds will appear here.</p>
     {:else if overview && overview.counts.jobs + overview.counts.keys > 0}
-      <p>
-        No adds since the broker started at {clock(overview.startedAt, overview.now, settings.times === 'utc', false)}.
-        The add log is saved only on a clean shutdown. Jobs and keys are always saved.
-      </p>
+      <p>The add log is empty. New adds will appear here.</p>
     {:else}
       <p>Connect a client to <code>{address(overview)}</code> and add a job to see it here.</p>
     {/if}
@@ -310,7 +307,8 @@
   testid="adds.clear"
   run={(send) => send({ type: 'clearLog' })}
 >
-  Deletes all logged decisions and the payloads stored for replay. Jobs, keys and queues are not changed.
+  Deletes all logged decisions, the payloads stored for replay, the recorded runs and the records of removed jobs, also
+  from the database. Jobs, keys and queues are not changed.
 </ConfirmDialog>
 
 <style>

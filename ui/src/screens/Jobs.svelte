@@ -20,10 +20,12 @@
   import JobBulkDialog from '../jobs/JobBulkDialog.svelte';
   import { JOB_ACTIONS, askForMany, byState, jobName, matching } from '../jobs/jobActions.svelte';
   import JobDetails from '../jobs/JobDetails.svelte';
+  import { stateWord } from '../jobs/jobSummary';
   import LeaseLeft from '../jobs/LeaseLeft.svelte';
   import MatchText from '../jobs/MatchText.svelte';
+  import { REMOVED, jobKey } from '../jobs/removed';
   import { supports } from '../lib/capabilities';
-  import { bytes, capitalized, plural, shortId, visible } from '../lib/format';
+  import { bytes, plural, shortId, visible } from '../lib/format';
   import { JOBS_FIELDS } from '../lib/filter';
   import { queueText, queueWidth } from '../lib/libraries.svelte';
   import { listFilter } from '../lib/listFilter';
@@ -33,7 +35,7 @@
   import { exactlyOf, plainId, route, setParams } from '../lib/route.svelte';
   import type { Column } from '../lib/table';
   import { lineCount, monoWidth, textWidth } from '../lib/textWidth';
-  import { REASONS, STATES } from '../lib/words';
+  import { REASONS } from '../lib/words';
   import QueueStrip from '../queues/QueueStrip.svelte';
 
   const PAGE_ROWS = 100;
@@ -54,7 +56,7 @@
       drop: 3,
       sort: 'queue',
     },
-    state: { label: 'State', width: 100, fit: (row) => textWidth(STATES[row.state].text) + ICON_PX, sort: 'state' },
+    state: { label: 'State', width: 100, fit: (row) => textWidth(stateWord(row).text) + ICON_PX, sort: 'state' },
     key: {
       label: 'Key',
       width: 90,
@@ -137,14 +139,15 @@
   ];
   const NOTHING: Partial<Record<JobState, string>> = {
     failed: 'Jobs appear here after their last attempt fails.',
-    completed: 'Jobs added with `removeOnComplete` are deleted as soon as they complete.',
+    completed: 'Jobs added with `removeOnComplete` are removed as soon as they complete.',
     active: 'Jobs appear here while a worker runs them.',
     delayed: 'Jobs appear here while they wait for a delay or a backoff.',
   };
 
   const params = $derived(route.place.params);
   const queue = $derived(params.queue ?? '');
-  const jobState = $derived((params.state ?? '') as JobState | '');
+  const isRemovedList = $derived(params.state === REMOVED);
+  const jobState = $derived((isRemovedList ? '' : (params.state ?? '')) as JobState | '');
   /** The `sort` parameter's value for the order in which the server takes jobs. */
   const PROCESSING = 'processing';
   const isSorted = $derived(params.sort !== PROCESSING);
@@ -159,6 +162,7 @@
       filter: listFilter(),
       exactly: exactlyOf(params),
       ...(isSorted && { sort: (params.sort || sortDefault) as JobsSort, reverse: params.rev === '1' }),
+      ...(supports('addLog') && { removed: isRemovedList ? 'only' : params.q ? 'append' : 'hide' }),
       after,
       limit: PAGE_ROWS,
     }),
@@ -179,6 +183,7 @@
         n: counts?.[chip.count],
       }),
     ),
+    ...(pager.last?.removed || isRemovedList ? [{ id: REMOVED, label: 'Removed', n: pager.last?.removed }] : []),
   ]);
 
   let clearSelection = $state(0);
@@ -188,11 +193,11 @@
       const { drop, sort, ...column } = COLUMNS[id]!;
       const isEssential = (id === 'error' && state === 'failed') || (id === 'when' && state === 'delayed');
       // In an unfiltered list few rows have an error, so that column is the first to go.
-      const order = id === 'error' && !params.q ? 10 : drop;
+      const order = id === 'error' && !params.q && !isRemovedList ? 10 : drop;
       return {
         id,
         ...column,
-        ...(sort && !unsorted && { sort }),
+        ...(sort && !unsorted && !isRemovedList && { sort }),
         ...(!isEssential && order !== undefined && { drop: order }),
       };
     });
@@ -227,7 +232,7 @@
   {columns}
   placeholder="Filter by ID, name or error"
   icon="jobs"
-  emptyTitle={jobState === 'waiting-children' ? 'No jobs are waiting for children' : `No ${jobState} jobs`}
+  emptyTitle={jobState === 'waiting-children' ? 'No jobs are waiting for children' : `No ${params.state ?? ''} jobs`}
   explainsTabs
   countsNarrowed={!params.key && !params.job}
   extraHeight={(row, widthOf) => (wraps(row, widthOf('error')) ? LINE_PX : 0)}
@@ -235,7 +240,7 @@
   {chips}
   chipParam="state"
   narrowing={['queue', 'key', 'job']}
-  rowKey={(row) => row.id}
+  rowKey={jobKey}
   rowAttrs={(row) => ({
     'data-id': row.id,
     'data-key': row.key?.key,
@@ -244,7 +249,7 @@
   })}
   nameOf={jobName}
   copies={(row) => [plainId(row.id), 'the job ID']}
-  actions={JOB_ACTIONS}
+  actions={isRemovedList ? JOB_ACTIONS.map(({ bulk: _, ...action }) => action) : JOB_ACTIONS}
   counted={pager.last?.counted ?? true}
   describe={byState}
   {sortDefault}
@@ -279,8 +284,8 @@
     {:else if column === 'name'}<span title={visible(row.name)}>{visible(row.name)}</span>
     {:else if column === 'queue'}<span class="t2"><QueueName id={row.queue} /></span>
     {:else if column === 'state'}<WordMark
-        word={{ ...STATES[row.state], text: capitalized(STATES[row.state].text) }}
-        quiet={row.state !== 'failed'}
+        word={stateWord(row)}
+        quiet={row.state !== 'failed' && !row.disconnectedAt}
       />
     {:else if column === 'key'}
       {#if row.key}
@@ -329,7 +334,8 @@
     {/if}
   {/snippet}
   {#snippet nothing()}
-    {#if jobState === ''}<p>Jobs appear here when clients add them.</p>
+    {#if isRemovedList}<p>The add log has no removed jobs.</p>
+    {:else if jobState === ''}<p>Jobs appear here when clients add them.</p>
     {:else}
       {#if NOTHING[jobState]}<p><Sentence text={NOTHING[jobState] ?? ''} /></p>{/if}
       <button class="btn" type="button" data-testid="jobs.showAll" onclick={() => setParams({ state: '' })}

@@ -167,7 +167,12 @@ impl Facts {
     fn id_caveat(&self) -> Option<String> {
         let system = self.system.name();
         // Early versions and clients in other languages accept any ID.
-        let has_blocked = self.recent.rows.iter().flatten().any(|add| add.decision == Decision::ExistingJobId)
+        let has_blocked = self
+            .recent
+            .rows
+            .iter()
+            .flatten()
+            .any(|add| add.decision == Decision::ExistingJobId || add.requested_id.as_ref() == Some(&self.text))
             || self.job_id.as_ref().and_then(|id| id.duplicates).is_some_and(|duplicates| duplicates.count > 0);
         let is_generated = self.text.bytes().all(|byte| byte.is_ascii_digit());
         let rejection = self.system.job_id_rejection(&self.text);

@@ -178,6 +178,7 @@ async fn recent_adds(backend: &dyn Backend, queue: &str, text: &str) -> RecentAd
         for add in rows {
             let (job, replaced) = (add.job.as_deref(), add.replaced_job.as_deref());
             let is_wanted = add.requested_id.as_deref() == Some(text)
+                || add.unused_id.as_deref() == Some(text)
                 || is_relevant(text, add.key.as_deref(), job, replaced, add.decision.as_str());
             recent.count_unattributed(&add);
             if !recent.record(is_wanted.then_some(add)) {

@@ -122,8 +122,14 @@ fn each_command_reads_its_own_flags() {
             json: false,
         })
     };
-    let jobs =
-        JobsOptions { queue: None, states: vec![JobState::Failed], search: search("no stock"), limit: 7, json: false };
+    let jobs = JobsOptions {
+        removed: false,
+        queue: None,
+        states: vec![JobState::Failed],
+        search: search("no stock"),
+        limit: 7,
+        json: false,
+    };
     let replay = ReplayOptions { queue: queue(), id: id(), data: Some("{}".to_owned()), yes: false, json: true };
     for (line, expected) in [
         (
@@ -131,7 +137,7 @@ fn each_command_reads_its_own_flags() {
             Operation::Adds { queue: Some(queue()), filter: String::new(), follow: true, json: true },
         ),
         ("jobs --state=failed --find no+stock --limit=7", Operation::Jobs(jobs)),
-        ("jobs --queue=q --id=42", Operation::Job { queue: queue(), id: id(), json: false }),
+        ("jobs --queue=q --id=42", Operation::Job { removed: false, queue: queue(), id: id(), json: false }),
         ("retry --queue=q 42 --yes", change(JobChange::Retry, Some(id()), Some(JobState::Failed), "")),
         ("promote localhost --queue=q --all --yes", change(JobChange::Promote, None, Some(JobState::Delayed), "")),
         ("remove --queue=q 42 --yes", change(JobChange::Remove, Some(id()), None, "")),

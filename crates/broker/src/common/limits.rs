@@ -102,10 +102,14 @@ pub const WRITE_BYTES: usize = 256 * 1024;
 pub const ADD_LOG_ENTRIES_MAX: usize = 50_000;
 /// Bytes of payloads and strings in the add log.
 pub const ADD_LOG_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Add log entries that survive a restart.
-pub const SAVED_ADDS_MAX: usize = 5_000;
-/// The serialized size of the add log entries that are saved in the database.
-pub const SAVED_ADDS_BYTES_MAX: usize = 8 * 1024 * 1024;
+/// The runs that the add log keeps for one job.
+pub const RECORDED_RUNS_MAX: usize = 100;
+/// The add log truncates an error, a stack trace or a log line to this size.
+pub const RECORDED_TEXT_BYTES_MAX: usize = 8 * 1024;
+/// The log lines that the add log keeps for a removed job.
+pub const RECORDED_LOGS_MAX: usize = 100;
+/// The largest result that the add log keeps.
+pub const RECORDED_RESULT_BYTES_MAX: usize = 16 * 1024;
 /// The add log truncates payloads to this size.
 pub const ADD_LOG_PAYLOAD_BYTES_MAX: usize = 256 * 1024;
 /// The largest payload of an existing job that is logged with a duplicate. It counts toward `ADD_LOG_BYTES_MAX`.

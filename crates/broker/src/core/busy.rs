@@ -72,7 +72,8 @@ impl<S: Storage> Core<S> {
     pub fn next_deadline(&self) -> Option<Timestamp> {
         let waits = (!self.busy.waiting.is_empty()).then(Timestamp::default);
         let first = self.engine.next_deadline().into_iter().chain(waits).min();
-        first.map(|at| if self.busy.since.is_some() { at.max(self.busy.next_try) } else { at })
+        let first = first.map(|at| if self.busy.since.is_some() { at.max(self.busy.next_try) } else { at });
+        first.into_iter().chain(self.add_log_saver.due_at()).min()
     }
 
     /// Returns whether chunked work is pending and the database is writable.

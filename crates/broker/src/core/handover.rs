@@ -33,6 +33,7 @@ impl<S: Storage> Core<S> {
     pub(crate) fn inherit(&mut self, before: CarriedState) {
         self.revision = before.revision + 1;
         self.add_log.inherit(&before.add_log);
+        self.save_add_log(self.opened_at);
         self.conns.inherit(before.conns);
         self.publisher = before.publisher;
         self.redis_queues = before.redis_queues;

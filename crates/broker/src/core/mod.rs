@@ -12,6 +12,7 @@ mod faults;
 mod frames;
 mod handover;
 mod invalid_add;
+mod log_turn;
 pub mod message;
 mod new_entry;
 mod payloads;
@@ -34,7 +35,7 @@ use crate::common::error::{BrokerDown, CoreError};
 use crate::common::explainer::Explainer;
 use crate::core::batch::Batches;
 use crate::core::message::{CallResponse, Message, View};
-use crate::core::new_entry::{NewEntry, as_seen_by_sender, owner_data};
+
 use crate::core::payloads::{load_or_reject, load_reply_payloads};
 use crate::core::publish::Publisher;
 use crate::core::restore::restored;
@@ -49,12 +50,12 @@ use crate::observe::health::HealthNotices;
 use crate::observe::history::History;
 use crate::observe::last_minute::LastMinute;
 use crate::observe::redis_queues::RedisQueues;
-use crate::observe::saved_add_log;
+use crate::observe::saved_add_log::AddLogSaver;
 use crate::outbox::{CloseReason, Outbox, Outgoing};
 use onceover_engine::api::effects::Output;
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::{ConnId, Origin};
-use onceover_engine::model::key::DecisionCode;
+
 use onceover_engine::time::Timestamp;
 use onceover_engine::{Engine, EngineConfig};
 use onceover_store::{Storage, StoreError};
@@ -72,6 +73,7 @@ pub struct Core<S: Storage> {
     pub(crate) clock_offset: ClockOffset,
     pub(crate) records_latency: bool,
     add_log: AddLog,
+    add_log_saver: AddLogSaver,
     last_minute: LastMinute,
     history: History,
     redis_queues: RedisQueues,
@@ -94,6 +96,7 @@ impl<S: Storage> Core<S> {
     /// The database cannot be read or written, or its rows are inconsistent.
     pub fn open(mut storage: S, config: EngineConfig, seed: u64, now: Timestamp) -> Result<Core<S>, CoreError> {
         let (engine, effects) = restored(&mut storage, config, seed, now, false)?;
+        let (add_log_saver, add_log) = AddLogSaver::load(&storage, now);
         let mut core = Core {
             storage,
             engine,
@@ -101,7 +104,8 @@ impl<S: Storage> Core<S> {
             opened_at: now,
             clock_offset: ClockOffset::default(),
             records_latency: true,
-            add_log: AddLog::default(),
+            add_log,
+            add_log_saver,
             last_minute: LastMinute::default(),
             history: History::new(now),
             redis_queues: RedisQueues::default(),
@@ -116,17 +120,15 @@ impl<S: Storage> Core<S> {
             revision: 0,
         };
         core.commit_restored(effects.durable)?;
-        match core.storage.take_add_log() {
-            Ok(texts) => saved_add_log::restore(&mut core.add_log, &texts),
-            Err(error) => tracing::warn!(%error, "cannot load the add log; starting with an empty one"),
-        }
+
         core.sync_rule_cache();
         core.history.count_outcomes(&effects.finished);
-        effects.attempts.iter().for_each(|event| core.add_log.record_attempt(event));
+        effects.attempts.into_iter().for_each(|event| core.add_log.record_attempt(event, |_| None));
         for record in effects.adds {
             core.history.of(&record.add.spec.queue).count_adds(record.decision.code, 1);
             core.add_log.record(now, LoggedAdd::Decided(record), AddSource::Broker, 0);
         }
+        core.save_add_log(now);
         Ok(core)
     }
 
@@ -161,7 +163,10 @@ impl<S: Storage> Core<S> {
         let has_changes = self.engine.has_changes();
         let committed = match turn.failed.take() {
             Some(error) => Err(error),
-            None if turn.may_write == Some(true) => self.commit(turn.effects.durable),
+            None if turn.may_write == Some(true) => {
+                self.announce_turn(now, &mut turn);
+                self.commit(turn.effects.durable)
+            }
             None => Ok(()),
         };
         if committed.is_ok() && turn.may_write != Some(false) {
@@ -176,6 +181,7 @@ impl<S: Storage> Core<S> {
             Ok(()) => self.finish(now, &mut turn, outbox),
             Err(error) => self.undo(now, &mut turn, outbox, &error)?,
         }
+        self.save_add_log(now);
         self.conns.prune_disconnected();
         self.handle_alerts(now, std::mem::take(&mut turn.alerts));
         self.respond_to_views(now, std::mem::take(&mut turn.views));
@@ -232,9 +238,7 @@ impl<S: Storage> Core<S> {
     /// Saves the history and the add log for the next start.
     fn save_records(&mut self) {
         self.history.save_all(&mut self.storage);
-        if let Err(error) = self.storage.save_add_log(&saved_add_log::serialize(&self.add_log)) {
-            tracing::warn!(%error, "cannot save the add log; it will be empty after the next start");
-        }
+        self.add_log_saver.close(&mut self.add_log, &mut self.storage);
     }
 
     /// Applies a message. Returns its remainder if the turn ends partway through it.
@@ -407,60 +411,6 @@ impl<S: Storage> Core<S> {
             let decided = turn.http.remove(&call).unwrap_or_default();
             let _ = response.send(CallResponse { reply, revision: self.revision, add_seq, decided });
         }
-    }
-
-    fn record_adds(&mut self, now: Timestamp, turn: &mut Turn) {
-        let (released, adds) = (Instant::now(), turn.adds.drain(..));
-        let mut attempts = turn.attempts.iter().peekable();
-        for (index, NewEntry { add, read_at }) in adds.enumerate() {
-            while let Some(event) = attempts.next_if(|event| event.adds_before <= index) {
-                self.add_log.record_attempt(event);
-            }
-            let origin = match &add {
-                LoggedAdd::Decided(record) => record.origin,
-                LoggedAdd::Invalid(rejected) => rejected.origin,
-                LoggedAdd::Scripted(_) => Origin::Internal,
-            };
-            self.count_add(&add);
-            let source = match origin {
-                Origin::Client { conn, .. } => match self.conns.client(conn) {
-                    Some(client) => AddSource::Client(client),
-                    None => AddSource::Broker,
-                },
-                Origin::Inspector { call } if turn.http.contains_key(&call) => AddSource::Http,
-                Origin::Inspector { .. } => AddSource::App,
-                Origin::Internal => AddSource::Broker,
-            };
-            if let (Origin::Inspector { call }, LoggedAdd::Decided(record)) = (origin, &add)
-                && let Some(decided) = turn.http.get_mut(&call)
-                && !faults::is_duplicate(record)
-            {
-                decided.push(as_seen_by_sender(record));
-            }
-            let took = read_at.filter(|_| self.records_latency).map_or(0, |at| released.duration_since(at).as_micros());
-            let (took, owner_data) = (u64::try_from(took).unwrap_or(u64::MAX), owner_data(&self.engine, &add));
-            let seq = self.add_log.record_with_owner_data(now, add, source, took, owner_data);
-            if let Origin::Inspector { call } = origin {
-                turn.logged.push((call, seq));
-            }
-        }
-        attempts.for_each(|event| self.add_log.record_attempt(event));
-        turn.attempts.clear();
-    }
-
-    fn count_add(&mut self, add: &LoggedAdd) {
-        let (tally, decision) = match add {
-            LoggedAdd::Decided(record) => (self.history.of(&record.add.spec.queue), record.decision.code),
-            LoggedAdd::Scripted(_) => return,
-            // An invalid add may name a queue that does not exist.
-            LoggedAdd::Invalid(rejected) => match rejected.add.queue.as_deref() {
-                Some(queue) if self.engine.lists_queue(queue) => {
-                    (self.history.of(&queue.into()), DecisionCode::RejectedInvalid)
-                }
-                Some(_) | None => (self.history.global_tally(), DecisionCode::RejectedInvalid),
-            },
-        };
-        tally.count_adds(decision, 1);
     }
 
     fn respond_to_views(&self, now: Timestamp, views: Vec<View>) {

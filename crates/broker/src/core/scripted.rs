@@ -6,6 +6,13 @@ use onceover_engine::time::Timestamp;
 use onceover_store::Storage;
 
 impl<S: Storage> Core<S> {
+    /// Call this before the scripts' changes are committed.
+    pub(crate) fn announce_scripts(&mut self, now: Timestamp, events: &[ScriptEvent]) {
+        if !events.is_empty() {
+            self.add_log_saver.before_commit(now, events.len(), &self.add_log, &mut self.storage);
+        }
+    }
+
     /// Call this after the scripts' changes are committed.
     pub(crate) fn record_scripts(&mut self, now: Timestamp, events: Vec<ScriptEvent>) {
         self.revision += 1;
@@ -16,9 +23,11 @@ impl<S: Storage> Core<S> {
                     self.add_log.record_scripted(now, add, source);
                 }
                 ScriptEvent::Finished(queue, outcome) => self.history.count_scripted_outcome(&queue, outcome),
-                ScriptEvent::Job(event) => self.add_log.record_scripted_event(&event),
+                ScriptEvent::Job(event) => self.add_log.record_scripted_event(*event),
+                ScriptEvent::Disconnected(conn) => self.add_log.record_disconnect(conn, now),
                 ScriptEvent::Flushed(database) => self.add_log.remove_database(database),
             }
         }
+        self.save_add_log(now);
     }
 }

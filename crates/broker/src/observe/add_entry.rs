@@ -2,7 +2,9 @@
 
 use crate::common::client::Client;
 use crate::common::limits::ADD_LOG_PAYLOAD_BYTES_MAX;
+use crate::observe::job_record::JobRecord;
 use crate::observe::scripted::ScriptedAdd;
+use crate::observe::unsaved::Saved;
 use onceover_backend::scripted::client_label;
 use onceover_backend::trace::JobTrace;
 use onceover_engine::api::effects::AddRecord;
@@ -18,7 +20,7 @@ use std::sync::Arc;
 /// One add in the log.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct AddEntry {
-    /// The sequence number, from 1, ascending without gaps.
+    /// The sequence number, from 1. It ascends, and skips some numbers after a crash.
     pub seq: u64,
     /// The add and its decision.
     pub add: LoggedAdd,
@@ -36,6 +38,14 @@ pub struct AddEntry {
     /// What has happened to the job that the add created.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub job: Option<Box<JobTrace>>,
+    /// The runs and the end of that job. Unlike `job`, this is also kept for an add without a key or custom ID.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub record: Option<Arc<JobRecord>>,
+    #[serde(skip)]
+    pub(crate) saved: Saved,
+    /// The bytes that the entry counts toward the log's limit.
+    #[serde(skip)]
+    pub(crate) weight: u32,
 }
 
 /// A logged add, with or without a decision.
@@ -221,7 +231,7 @@ impl AddEntry {
         }
     }
 
-    pub(crate) fn weight(&self) -> usize {
+    pub(crate) fn measure(&self) -> usize {
         const ENTRY: usize = 512;
         let variable = match &self.add {
             LoggedAdd::Decided(record) => add_bytes(&record.add),
@@ -232,7 +242,10 @@ impl AddEntry {
                 texts.iter().sum::<usize>() + rejected.text.len()
             }
         };
-        ENTRY + variable + self.owner_data.as_ref().map_or(0, |data| data.len())
+        ENTRY
+            + variable
+            + self.owner_data.as_ref().map_or(0, |data| data.len())
+            + self.record.as_ref().map_or(0, |record| record.bytes())
     }
 }
 

@@ -7,22 +7,18 @@ use crate::observe::core_view::CoreView;
 use onceover_backend::QueueSystem;
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::model::key::DecisionCode;
-use onceover_wire::request::Systems;
+use onceover_wire::request::{AddsQuery, Systems};
 use serde_json::{Value, json};
-use std::ops::Range;
 
 /// Payload bytes per response, limited because building it blocks other clients. The first add is always included.
 const DATA_BYTES_MAX: usize = 1024 * 1024;
 
-/// Returns a page of the adds whose numbers are in `range`. `newest` is the number of the newest add in any queue.
-pub fn page(
-    core: &CoreView<'_>,
-    system: Systems,
-    queue: Option<&str>,
-    range: Range<u64>,
-    limit: usize,
-    ascending: bool,
-) -> Value {
+/// Returns a page of adds. `newest` is the highest sequence number in any queue.
+pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
+    let AddsQuery { system, limit, ascending, .. } = *query;
+    let queue = query.queue.as_deref();
+    let range = query.after.unwrap_or(0).saturating_add(1)..query.before.unwrap_or(u64::MAX);
+    let has_records = query.removed || query.job_id.is_some();
     let entries: Box<dyn Iterator<Item = &AddEntry>> = match ascending {
         true => Box::new(core.add_log.after(range.start - 1)),
         false => Box::new(core.add_log.before(range.end)),
@@ -31,22 +27,38 @@ pub fn page(
         |entry: &&AddEntry| system == Systems::All || entry.scripted().is_some() == (system == Systems::BullMq);
     let in_queue =
         |entry: &&AddEntry| queue.is_none_or(|queue| entry.queue().is_some_and(|id| QueueSystem::selects(queue, id)));
-    let mut matching =
-        entries.take_while(|entry| range.contains(&entry.seq)).filter(in_system).filter(in_queue).peekable();
-    let size = |entry: &AddEntry| entry.scripted().map_or(entry.data_bytes, |add| add.bytes());
+    let has_job = |entry: &&AddEntry| {
+        (!query.removed || entry.removed_at().is_some())
+            && query.job_id.as_ref().is_none_or(|id| entry.created_id().as_ref() == Some(id))
+    };
+    let mut matching = entries
+        .take_while(|entry| range.contains(&entry.seq))
+        .filter(in_system)
+        .filter(in_queue)
+        .filter(has_job)
+        .peekable();
+    let size = |entry: &AddEntry| {
+        if has_records { entry.weight as usize } else { entry.scripted().map_or(entry.data_bytes, |add| add.bytes()) }
+    };
     let (mut adds, mut bytes) = (Vec::new(), 0);
     while adds.len() < limit
         && let Some(entry) = matching.next_if(|entry| adds.is_empty() || bytes + size(entry) <= DATA_BYTES_MAX)
     {
         bytes += size(entry);
-        adds.push(row(entry, core.add_log.explainer));
+        let mut row = row(entry, core.add_log.explainer);
+        if has_records {
+            row["record"] = json!(entry.recorded_job());
+        }
+        adds.push(row);
     }
     json!({
         "adds": adds,
         "hasMore": matching.peek().is_some(),
         "oldest": core.add_log.oldest_seq(),
         "newest": core.add_log.newest_seq(),
-        "now": core.now.0,
+        "dropped": core.add_log.last_evicted().into_iter().max(),
+    "gaps": core.add_log.gaps(),
+    "now": core.now.0,
     })
 }
 
@@ -61,7 +73,7 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
         "customId": entry.custom_id(),
         "dataBytes": entry.data_bytes,
     });
-    if entry.has_identity() || entry.scripted().is_some() {
+    if entry.has_identity() || entry.scripted().is_some() || entry.record.is_some() {
         row["trace"] = json!(entry.trace());
     }
     if entry.is_late == Some(true) {

@@ -1,6 +1,6 @@
 //! The add log: recent adds and their decisions, for the UI and for replay.
 //!
-//! The log is in memory, and is bounded by entry count and by size. Its newest entries survive a restart (`saved_add_log.rs`). Entries are
+//! The log is in memory, and is bounded by entry count and by size. It is copied to the database as it grows (`saved_add_log.rs`). Entries are
 //! recorded after the commit, so the log never shows an effect that was undone. Adds without a key or custom ID are stored separately, so
 //! that a large import does not evict deduplicated adds.
 
@@ -11,12 +11,11 @@ pub use crate::observe::add_entry::{AddEntry, AddSource, Category, InvalidEntry,
 pub use crate::observe::add_groups::Group;
 use crate::observe::add_ring::Ring;
 use crate::observe::add_trace::{is_late, link_scripted};
-use crate::observe::job_index::Name;
+use crate::observe::job_record::JobStep;
 use crate::observe::scripted::{ScriptedAdd, ScriptedJobEvent};
+use crate::observe::unsaved::Saved;
 use onceover_backend::Content;
-use onceover_backend::trace::{JobEvent, JobEventKind};
-use onceover_engine::api::effects::AttemptEvent;
-use onceover_engine::model::job::StoredState;
+use onceover_backend::record::LogGap;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
@@ -26,13 +25,21 @@ use std::sync::Arc;
 #[derive(Debug, Default)]
 pub struct AddLog {
     /// Adds without a key or custom ID.
-    plain: Ring,
+    pub(super) plain: Ring,
     /// Adds with a key or custom ID.
-    keyed: Ring,
+    pub(super) keyed: Ring,
     newest_seq: u64,
     /// How many sequence numbers were used for another database, or before the log was cleared.
     seq_offset: u64,
     rate: Rate,
+    /// Oldest first.
+    pub(super) gaps: Vec<LogGap>,
+    /// Increases whenever an entry is added or changed.
+    pub(super) changes: u64,
+    /// The stored entries must all be replaced.
+    pub(super) needs_rewrite: bool,
+    /// The database has entries of a Redis database that was flushed.
+    pub(super) has_flushed_rows: bool,
     /// Indexed by `DecisionCode`.
     totals: [u64; DecisionCode::ALL.len()],
     pub(crate) explainer: Option<Explainer>,
@@ -63,6 +70,8 @@ impl AddLog {
     pub(crate) fn clear(&mut self) {
         (self.plain, self.keyed) = (Ring::default(), Ring::default());
         self.seq_offset = self.newest_seq;
+        self.gaps.clear();
+        self.needs_rewrite = true;
     }
 
     /// Removes all entries and sets the counters to zero. Sequence numbers keep increasing.
@@ -81,7 +90,7 @@ impl AddLog {
         self.len() == 0
     }
 
-    /// Returns the newest sequence number, which is also the number of adds logged so far. 0 before the first add.
+    /// Returns the highest sequence number that may have been used. 0 before the first add.
     #[must_use]
     pub fn newest_seq(&self) -> u64 {
         self.newest_seq
@@ -119,6 +128,12 @@ impl AddLog {
         DecisionCode::ALL.into_iter().map(|code| (code, self.totals[code as usize]))
     }
 
+    /// Counts the entries with a greater number than `since`.
+    #[must_use]
+    pub fn count_after(&self, since: u64) -> usize {
+        self.plain.after(since).len() + self.keyed.after(since).len()
+    }
+
     /// Counts the entries that have `category` and a greater number than `since`.
     #[must_use]
     pub fn count_in(&self, category: Category, since: u64) -> usize {
@@ -154,10 +169,21 @@ impl AddLog {
     pub(crate) fn inherit(&mut self, before: &AddLog) {
         self.explainer = before.explainer;
         self.totals = before.totals;
-        self.newest_seq += before.newest_seq;
-        self.seq_offset += before.newest_seq;
-        self.plain.shift(before.newest_seq);
-        self.keyed.shift(before.newest_seq);
+        // The stored log must learn the new numbers even if it has no entries.
+        self.needs_rewrite = true;
+        if let Some(oldest) = self.oldest_seq()
+            && oldest <= before.newest_seq
+        {
+            let by = before.newest_seq + 1 - oldest;
+            self.plain.shift(by);
+            self.keyed.shift(by);
+            for gap in &mut self.gaps {
+                gap.after += by;
+                gap.before += by;
+            }
+            self.skip_to(self.newest_seq + by);
+        }
+        self.skip_to(before.newest_seq);
     }
 
     /// Returns the groups whose first add has a smaller number than `before`, newest first.
@@ -171,11 +197,55 @@ impl AddLog {
         found.into_iter().flat_map(|(ring, group)| ring.members(group))
     }
 
+    /// Returns the gaps that crashes have left among the retained entries, oldest first.
+    #[must_use]
+    pub fn gaps(&self) -> &[LogGap] {
+        let is_evicted = |gap: &LogGap| {
+            [&self.plain, &self.keyed].iter().any(|ring| ring.last_evicted >= gap.before)
+                && self.oldest_seq().is_none_or(|oldest| oldest > gap.before)
+        };
+        &self.gaps[self.gaps.partition_point(is_evicted)..]
+    }
+
+    pub(super) fn add_gap(&mut self, gap: LogGap) {
+        if self.gaps.len() == GAPS_MAX {
+            let oldest = self.gaps.remove(0);
+            self.gaps[0] = LogGap { after: oldest.after, from: oldest.from, ..self.gaps[0] };
+        }
+        self.gaps.push(gap);
+    }
+
+    /// Returns the highest number of an evicted add without a key or custom ID, and of one with them. 0 stands for none.
+    #[must_use]
+    pub fn last_evicted(&self) -> [u64; 2] {
+        [self.plain.last_evicted, self.keyed.last_evicted]
+    }
+
+    pub(super) fn set_last_evicted(&mut self, [plain, keyed]: [u64; 2]) {
+        self.plain.last_evicted = plain;
+        self.keyed.last_evicted = keyed;
+    }
+
+    /// Returns the adds whose job has been removed and whose number is smaller than `before`, newest first.
+    pub fn removed_before(&self, before: u64) -> impl Iterator<Item = &AddEntry> {
+        let numbers = merged(
+            self.keyed.removed_jobs.range(..before).rev(),
+            self.plain.removed_jobs.range(..before).rev(),
+            |seq| *seq,
+        );
+        numbers.filter_map(|seq| self.get(*seq))
+    }
+
+    #[must_use]
+    pub fn removed_count(&self) -> usize {
+        self.keyed.removed_jobs.len() + self.plain.removed_jobs.len()
+    }
+
     /// Returns whether adds without a key or custom ID were evicted while older adds with one were retained.
     #[must_use]
     pub fn has_gaps(&self) -> bool {
         let oldest = |ring: &Ring| ring.oldest_seq().unwrap_or(self.newest_seq);
-        self.plain.has_dropped() && oldest(&self.plain) > oldest(&self.keyed)
+        self.plain.last_evicted > 0 && oldest(&self.plain) > oldest(&self.keyed)
     }
 
     pub(crate) fn record(&mut self, now: Timestamp, add: LoggedAdd, source: AddSource, took_us: u64) -> u64 {
@@ -191,6 +261,7 @@ impl AddLog {
         owner_data: Option<Payload>,
     ) -> u64 {
         self.newest_seq += 1;
+        self.changes += 1;
         self.rate.add(now, 1);
         match &add {
             LoggedAdd::Decided(record) => self.totals[record.decision.code as usize] += 1,
@@ -200,43 +271,53 @@ impl AddLog {
         let (add, data_bytes) = with_truncated_data(add);
         // A schedule that skips a run has lost no change.
         let is_late = if matches!(source, AddSource::Broker) { Some(false) } else { is_late(&self.keyed, &add) };
-        let entry = AddEntry { seq: self.newest_seq, add, source, took_us, data_bytes, owner_data, is_late, job: None };
+        let entry = AddEntry {
+            seq: self.newest_seq,
+            add,
+            source,
+            took_us,
+            data_bytes,
+            owner_data,
+            is_late,
+            job: None,
+            record: None,
+            saved: Saved::Never,
+            weight: 0,
+        };
         self.ring_of(&entry).push(entry);
+        self.evict();
+        self.newest_seq
+    }
+
+    /// Evicts the oldest entries until the log is within its limits.
+    #[inline]
+    pub(super) fn evict(&mut self) {
         while self.len() > ADD_LOG_ENTRIES_MAX || self.plain.bytes() + self.keyed.bytes() > ADD_LOG_BYTES_MAX {
             let evicted = (self.plain_exceeds_share() && self.plain.pop()) || self.keyed.pop() || self.plain.pop();
             if !evicted {
                 break;
             }
         }
-        self.newest_seq
     }
 
     /// Records a BullMQ or Bull add, with the facts that only earlier entries have.
     pub(crate) fn record_scripted(&mut self, now: Timestamp, mut add: Arc<ScriptedAdd>, source: AddSource) {
         if add.key.is_some() || add.custom_id.is_some() {
-            link_scripted(&self.keyed, Arc::make_mut(&mut add));
+            link_scripted(self, Arc::make_mut(&mut add));
+        }
+        if add.overwritten.is_some()
+            && let Some(id) = &add.job
+        {
+            let step = JobStep::Removed { logs: Vec::new(), logs_total: 0 };
+            self.record_scripted_event(ScriptedJobEvent {
+                at: add.at,
+                queue: Arc::clone(&add.queue),
+                id: id.clone(),
+                key: None,
+                step,
+            });
         }
         self.record(now, LoggedAdd::Scripted(add), source, 0);
-    }
-
-    pub(crate) fn record_scripted_event(&mut self, ScriptedJobEvent { at, queue, id, key, kind }: &ScriptedJobEvent) {
-        if let (JobEventKind::Created, Some(key)) = (kind, key) {
-            self.keyed.link_deferred_job(queue, key, id);
-        }
-        let event = JobEvent { at: at.0, after: self.newest_seq, kind: *kind };
-        self.keyed.record_event(Name::ScriptedJob(queue, id), key.as_ref().map(|key| Name::Key(queue, key)), event);
-    }
-
-    pub(crate) fn record_attempt(&mut self, AttemptEvent { at, queue, id, key, state, is_edit, .. }: &AttemptEvent) {
-        let kind = match state {
-            _ if *is_edit => JobEventKind::Edited,
-            StoredState::Active => JobEventKind::Started,
-            StoredState::Queued | StoredState::Blocked => JobEventKind::Retrying,
-            StoredState::Completed => JobEventKind::Completed,
-            StoredState::Failed => JobEventKind::Failed,
-        };
-        let event = JobEvent { at: at.0, after: self.newest_seq, kind };
-        self.keyed.record_event(Name::Job(id), key.as_ref().map(|key| Name::Key(queue, key)), event);
     }
 
     /// Counts the late duplicates.
@@ -267,13 +348,27 @@ impl AddLog {
         self.plain.remove(is_removed);
         self.keyed.remove(is_removed);
         self.seq_offset += (before - self.len()) as u64;
+        self.has_flushed_rows |= !self.plain.unsaved.deleted.is_empty() || !self.keyed.unsaved.deleted.is_empty();
     }
 
     /// Restores an entry from before the restart, with its sequence number. Call this oldest first, before recording any add.
-    pub(crate) fn restore(&mut self, entry: AddEntry) {
+    pub(super) fn restore(&mut self, mut entry: AddEntry, now: Timestamp) {
+        self.skip_to(entry.seq - 1);
         self.newest_seq = entry.seq;
+        entry.saved = Saved::Current;
+        // No connection has survived the restart.
+        if let Some(record) = entry.record.as_mut().filter(|record| record.current_run().is_some()) {
+            Arc::make_mut(record).apply(now.0, JobStep::Disconnected);
+        }
         self.ring_of(&entry).push(entry);
-        self.seq_offset = self.newest_seq - self.len() as u64;
+        self.evict();
+    }
+
+    /// Leaves the sequence numbers up to `seq` unused.
+    pub(super) fn skip_to(&mut self, seq: u64) {
+        let skipped = seq.saturating_sub(self.newest_seq);
+        self.newest_seq += skipped;
+        self.seq_offset += skipped;
     }
 
     fn ring_of(&mut self, entry: &AddEntry) -> &mut Ring {
@@ -285,6 +380,9 @@ impl AddLog {
         self.plain.len() > ADD_LOG_ENTRIES_MAX / PLAIN_SHARE || self.plain.bytes() > ADD_LOG_BYTES_MAX / PLAIN_SHARE
     }
 }
+
+/// One more gap merges the two oldest.
+const GAPS_MAX: usize = 20;
 
 /// Adds without a key or custom ID are guaranteed one fifth of the log: 10,000 of 50,000 entries.
 const PLAIN_SHARE: usize = 5;

@@ -3,10 +3,13 @@
 use crate::observe::add_groups::{Group, GroupIndex, same};
 use crate::observe::add_log::{AddEntry, Category, LoggedAdd};
 use crate::observe::job_index::{JobIndex, Name};
+use crate::observe::job_record::JobStep;
 use crate::observe::scripted_index::ScriptedIndex;
+use crate::observe::unsaved::{Saved, Unsaved};
 use onceover_backend::trace::{JobEvent, JobEventKind};
 use onceover_engine::model::key::{DecisionCode, Outcome};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
 
 #[derive(Debug, Default)]
 pub(crate) struct Ring {
@@ -15,7 +18,11 @@ pub(crate) struct Ring {
     by_category: [VecDeque<u64>; Category::ALL.len()],
     groups: GroupIndex,
     bytes: usize,
-    has_dropped: bool,
+    /// The highest number of an evicted entry, or 0.
+    pub(crate) last_evicted: u64,
+    /// The entries whose job has been removed.
+    pub(crate) removed_jobs: BTreeSet<u64>,
+    pub(crate) unsaved: Unsaved,
     pub(crate) scripted: ScriptedIndex,
     pub(crate) jobs: JobIndex,
     pub(crate) last_evicted_scripted: u64,
@@ -30,17 +37,23 @@ impl Ring {
         self.bytes
     }
 
-    /// Returns whether any entry has been evicted.
-    pub(crate) fn has_dropped(&self) -> bool {
-        self.has_dropped
-    }
-
     pub(crate) fn oldest_seq(&self) -> Option<u64> {
         self.entries.front().map(|entry| entry.seq)
     }
 
     pub(crate) fn get(&self, seq: u64) -> Option<&AddEntry> {
         get(&self.entries, seq)
+    }
+
+    pub(crate) fn get_mut(&mut self, seq: u64) -> Option<&mut AddEntry> {
+        let index = position(&self.entries, seq)?;
+        self.entries.get_mut(index)
+    }
+
+    /// Returns the entries that have `category` and a greater number than `after`, oldest first.
+    pub(crate) fn in_category_after(&self, category: Category, after: u64) -> impl Iterator<Item = &AddEntry> {
+        let numbers = &self.by_category[category as usize];
+        numbers.range(numbers.partition_point(|seq| *seq <= after)..).filter_map(|seq| self.get(*seq))
     }
 
     /// Returns the entries with a smaller number than `before`, newest first.
@@ -50,7 +63,7 @@ impl Ring {
     }
 
     /// Returns the entries with a greater number than `after`, oldest first.
-    pub(crate) fn after(&self, after: u64) -> impl Iterator<Item = &AddEntry> {
+    pub(crate) fn after(&self, after: u64) -> impl ExactSizeIterator<Item = &AddEntry> {
         self.entries.range(self.entries.partition_point(|entry| entry.seq <= after)..)
     }
 
@@ -84,8 +97,13 @@ impl Ring {
         range.filter(move |entry| newest.is_some_and(|newest| same(newest, entry)))
     }
 
-    pub(crate) fn push(&mut self, entry: AddEntry) {
-        self.bytes += entry.weight();
+    #[inline]
+    pub(crate) fn push(&mut self, mut entry: AddEntry) {
+        entry.weight = u32::try_from(entry.measure()).unwrap_or(u32::MAX);
+        self.bytes += entry.weight as usize;
+        if entry.removed_at().is_some() {
+            self.removed_jobs.insert(entry.seq);
+        }
         for category in Category::ALL.into_iter().filter(|category| entry.is_in(*category)) {
             self.by_category[category as usize].push_back(entry.seq);
         }
@@ -101,9 +119,7 @@ impl Ring {
                 adds.deferred = entry.seq;
             }
         }
-        if entry.has_identity() {
-            self.jobs.insert(&entry);
-        }
+        self.jobs.insert(&entry);
         self.entries.push_back(entry);
     }
 
@@ -112,21 +128,47 @@ impl Ring {
         self.get(self.jobs.creator(job)?)
     }
 
-    /// Appends an event to the add that created the job. After a start, the duplicates of its key and ID are no longer late.
-    pub(crate) fn record_event(&mut self, job: Name<'_>, key: Option<Name<'_>>, event: JobEvent) {
-        if event.kind == JobEventKind::Started && self.jobs.late_count > 0 {
-            for seq in key.into_iter().chain([job]).flat_map(|name| self.jobs.take_late(name)) {
-                if let Some(index) = position(&self.entries, seq) {
-                    self.entries[index].is_late = Some(false);
-                }
+    /// Records that a job with this key or ID has started, so its duplicates are no longer late.
+    pub(crate) fn clear_late(&mut self, name: Name<'_>) {
+        if self.jobs.late_count == 0 {
+            return;
+        }
+        for seq in self.jobs.take_late(name) {
+            if let Some(index) = position(&self.entries, seq) {
+                self.entries[index].is_late = Some(false);
+                self.unsaved.record_change(&mut self.entries[index]);
             }
         }
-        let Some(index) = self.jobs.creator(job).and_then(|seq| position(&self.entries, seq)) else { return };
+    }
+
+    /// Records a step of the job that the add `seq` created, and with `event` also adds it to the history of its key.
+    pub(crate) fn record_step(&mut self, seq: u64, at: i64, step: JobStep, event: Option<JobEvent>) {
+        let Some(index) = position(&self.entries, seq) else { return };
         let entry = &mut self.entries[index];
-        // A key can outlive its job. Any other event belongs to a new job with the same number.
-        if event.kind == JobEventKind::KeyReleased || !entry.has_event(JobEventKind::Removed) {
+        let is_key_step = matches!(step, JobStep::Created | JobStep::KeyReleased);
+        // A key can outlive its job. Any other step belongs to a new job with the same ID.
+        if !matches!(step, JobStep::KeyReleased)
+            && (entry.removed_at().is_some() || entry.has_event(JobEventKind::Removed))
+        {
+            return;
+        }
+        self.unsaved.record_change(entry);
+        if let Some(event) = event.filter(|_| entry.has_identity()) {
             entry.job.get_or_insert_default().push(event);
         }
+        if is_key_step {
+            return;
+        }
+        let old_bytes = entry.record.as_ref().map_or(0, |record| record.bytes());
+        let record = Arc::make_mut(entry.record.get_or_insert_default());
+        record.apply(at, step);
+        if record.removed_at.is_some() {
+            self.removed_jobs.insert(seq);
+        }
+        let weight =
+            u32::try_from((entry.weight as usize + record.bytes()).saturating_sub(old_bytes)).unwrap_or(u32::MAX);
+        self.bytes = self.bytes + weight as usize - entry.weight as usize;
+        entry.weight = weight;
     }
 
     /// Records that a key's newest deferred add has become the job `id`.
@@ -136,24 +178,36 @@ impl Ring {
         adds.creator = std::mem::take(&mut adds.deferred);
         entry.job.get_or_insert_default().deferred_job = Some(id.to_owned());
         self.jobs.insert(entry);
+        self.unsaved.record_change(entry);
     }
 
     /// Removes entries, and rebuilds the indexes.
     pub(crate) fn remove(&mut self, is_removed: impl Fn(&AddEntry) -> bool) {
         if self.entries.iter().any(&is_removed) {
             let old = std::mem::take(self);
-            (self.has_dropped, self.last_evicted_scripted) = (old.has_dropped, old.last_evicted_scripted);
-            old.entries.into_iter().filter(|entry| !is_removed(entry)).for_each(|entry| self.push(entry));
+            self.last_evicted = old.last_evicted;
+            self.last_evicted_scripted = old.last_evicted_scripted;
+            self.unsaved = old.unsaved;
+            for entry in old.entries {
+                if is_removed(&entry) {
+                    self.unsaved.record_removal(&entry);
+                } else {
+                    self.push(entry);
+                }
+            }
         }
     }
 
     /// Evicts the oldest entry. Returns false if the ring is empty.
+    #[inline]
     pub(crate) fn pop(&mut self) -> bool {
         let Some(oldest) = self.entries.pop_front() else { return false };
-        self.bytes -= oldest.weight();
-        self.has_dropped = true;
-        if oldest.has_identity() {
-            self.jobs.evict(&oldest);
+        self.bytes -= oldest.weight as usize;
+        self.last_evicted = oldest.seq;
+        self.unsaved.record_removal(&oldest);
+        self.jobs.evict(&oldest);
+        if oldest.removed_at().is_some() {
+            self.removed_jobs.pop_first();
         }
         if let LoggedAdd::Scripted(add) = &oldest.add {
             self.last_evicted_scripted = oldest.seq;
@@ -170,9 +224,21 @@ impl Ring {
     pub(crate) fn shift(&mut self, by: u64) {
         for entry in &mut self.entries {
             entry.seq += by;
+            entry.saved = Saved::Never;
+            let replay_of = match &mut entry.add {
+                LoggedAdd::Decided(record) => record.replay_of.as_mut(),
+                LoggedAdd::Scripted(add) => Arc::make_mut(add).replay_of.as_mut(),
+                LoggedAdd::Invalid(_) => None,
+            };
+            replay_of.into_iter().for_each(|seq| *seq += by);
             entry.job.iter_mut().flat_map(|job| &mut job.events).for_each(|event| event.after += by);
         }
         self.by_category.iter_mut().flatten().for_each(|seq| *seq += by);
+        self.removed_jobs = self.removed_jobs.iter().map(|seq| seq + by).collect();
+        self.unsaved = Unsaved::default();
+        if self.last_evicted > 0 {
+            self.last_evicted += by;
+        }
         self.groups.shift(by);
         self.scripted.shift(by);
         self.jobs.shift(by);

@@ -1,6 +1,6 @@
 //! Gathers the same facts for the adds of every library. Recording stores only what would be lost, and reading derives the rest.
 
-use crate::observe::add_log::{AddEntry, AddSource, LoggedAdd};
+use crate::observe::add_log::{AddEntry, AddLog, AddSource, LoggedAdd};
 use crate::observe::add_ring::Ring;
 use crate::observe::job_index::Name;
 use crate::observe::scripted::{ScriptedAdd, options_to_json};
@@ -47,7 +47,8 @@ impl AddEntry {
         };
         // The broker's own adds are meant to follow an earlier job.
         let previous = trace.previous.filter(|_| !matches!(self.source, AddSource::Broker));
-        AddTrace { is_late: self.is_late, job: self.job.clone(), previous, ..trace }
+        let end = self.record.as_ref().and_then(|record| record.end()).map(Box::new);
+        AddTrace { is_late: self.is_late, job: self.job.clone(), previous, end, ..trace }
     }
 
     /// Returns the add as a backend reports it. A bunqueue add lacks its payload and explanation.
@@ -135,6 +136,7 @@ fn scripted_trace(add: &ScriptedAdd) -> AddTrace {
         key_before: add.key_before,
         key_after: add.key_after,
         previous: add.previous.clone(),
+        overwritten: add.overwritten.clone(),
         ..AddTrace::default()
     }
 }
@@ -173,9 +175,10 @@ fn creator<'a>(ring: &'a Ring, add: &ScriptedAdd) -> Option<&'a AddEntry> {
 }
 
 /// Completes a new add with what the log knows about the job that had its key or ID.
-pub(crate) fn link_scripted(ring: &Ring, add: &mut ScriptedAdd) {
+pub(crate) fn link_scripted(log: &AddLog, add: &mut ScriptedAdd) {
+    let ring = &log.keyed;
     if add.decision == Some(Code::Created) {
-        add.previous = previous_owner(ring, add).or_else(|| previous_with_id(ring, add)).map(Box::new);
+        add.previous = previous_owner(log, add).or_else(|| previous_with_id(ring, add)).map(Box::new);
     } else if add.decision.is_some_and(is_dropped)
         && let Some(first) = creator(ring, add).and_then(AddEntry::scripted)
     {
@@ -196,10 +199,16 @@ fn previous_with_id(ring: &Ring, add: &ScriptedAdd) -> Option<PreviousJob> {
     Some(job.with_reused_id())
 }
 
-fn previous_owner(ring: &Ring, add: &ScriptedAdd) -> Option<PreviousJob> {
+fn previous_owner(log: &AddLog, add: &ScriptedAdd) -> Option<PreviousJob> {
+    let ring = &log.keyed;
     let adds = ring.scripted.get(&add.queue, add.key.as_ref()?);
     let creator = ring.get(adds.creator)?;
     let job = PreviousJob::after(creator.deferred_job().or(creator.scripted()?.job.as_deref())?, creator.events());
+    // The job's end may have been lost in a crash.
+    let is_before_gap = log.gaps().last().is_some_and(|gap| job.since.unwrap_or(creator.at().0) < gap.to);
+    if is_before_gap && job.state.is_unfinished() {
+        return None;
+    }
     let release = creator.events().iter().rfind(|event| event.kind == JobEventKind::KeyReleased);
     let key_end = match (release, ring.get(adds.newest)?.scripted()?.key_after) {
         (Some(release), _) if !job.state.is_unfinished() && job.since == Some(release.at) => None,

@@ -3,7 +3,7 @@
 use crate::observe::add_log::{AddEntry, LoggedAdd};
 use hashbrown::hash_map::Entry;
 use hashbrown::{DefaultHashBuilder, HashMap};
-use onceover_engine::model::ids::JobId;
+use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use std::collections::VecDeque;
 use std::hash::BuildHasher;
@@ -19,7 +19,10 @@ pub(crate) enum Name<'a> {
 /// Stores sequence numbers by the seeded 64-bit hash of a [`Name`].
 #[derive(Debug, Default)]
 pub(crate) struct JobIndex {
+    /// The adds that created the jobs of BullMQ and Bull.
     creators: HashMap<u64, u64>,
+    /// The adds that created the engine's jobs, by generation. Generations ascend, so this needs no hashing.
+    generations: VecDeque<(Generation, u64)>,
     late: HashMap<u64, VecDeque<u64>>,
     pub(crate) late_count: usize,
     hasher: DefaultHashBuilder,
@@ -30,8 +33,25 @@ impl JobIndex {
         self.creators.get(&self.hasher.hash_one(job)).copied()
     }
 
+    pub(crate) fn creator_of(&self, job: Generation) -> Option<u64> {
+        let distance = job.0.checked_sub(self.generations.front()?.0.0)?;
+        // This is the job's position unless numbers were skipped.
+        let guess = usize::try_from(distance).ok().and_then(|index| self.generations.get(index));
+        let found = guess
+            .filter(|(found, _)| *found == job)
+            .or_else(|| self.generations.get(self.generations.partition_point(|(other, _)| *other < job)))?;
+        (found.0 == job).then_some(found.1)
+    }
+
+    #[inline]
     pub(crate) fn insert(&mut self, entry: &AddEntry) {
-        if let Some(job) = created_job(entry) {
+        if let Some(job) = created_generation(entry) {
+            if self.generations.back().is_none_or(|(last, _)| *last < job) {
+                self.generations.push_back((job, entry.seq));
+            } else {
+                self.generations.insert(self.generations.partition_point(|(other, _)| *other < job), (job, entry.seq));
+            }
+        } else if let Some(job) = created_job(entry) {
             self.creators.insert(self.hasher.hash_one(job), entry.seq);
         } else if let Some(name) = late_name(entry) {
             self.late.entry(self.hasher.hash_one(name)).or_default().push_back(entry.seq);
@@ -40,8 +60,11 @@ impl JobIndex {
     }
 
     /// Forgets the oldest entry.
+    #[inline]
     pub(crate) fn evict(&mut self, entry: &AddEntry) {
-        if let Some(job) = created_job(entry)
+        if created_generation(entry).is_some() {
+            while self.generations.pop_front_if(|(_, seq)| *seq <= entry.seq).is_some() {}
+        } else if let Some(job) = created_job(entry)
             && let Entry::Occupied(creator) = self.creators.entry(self.hasher.hash_one(job))
             && *creator.get() == entry.seq
         {
@@ -67,6 +90,7 @@ impl JobIndex {
     /// Adds `by` to all sequence numbers.
     pub(crate) fn shift(&mut self, by: u64) {
         self.creators.values_mut().chain(self.late.values_mut().flatten()).for_each(|seq| *seq += by);
+        self.generations.iter_mut().for_each(|(_, seq)| *seq += by);
     }
 }
 
@@ -79,13 +103,24 @@ fn job(entry: &AddEntry) -> Option<Name<'_>> {
     }
 }
 
+#[inline]
+fn created_generation(entry: &AddEntry) -> Option<Generation> {
+    let decision = &entry.decided()?.decision;
+    decision.generation.filter(|_| decision.code.outcome() == Outcome::Created)
+}
+
+#[inline]
 fn created_job(entry: &AddEntry) -> Option<Name<'_>> {
-    if entry.code()?.outcome() == Outcome::Created || entry.deferred_job().is_some() { job(entry) } else { None }
+    if entry.scripted().is_some() && entry.has_created_job() { job(entry) } else { None }
 }
 
 /// Returns the key or job ID that made an add a late duplicate.
+#[inline]
 fn late_name(entry: &AddEntry) -> Option<Name<'_>> {
-    match entry.code().filter(|_| entry.is_late == Some(true))? {
+    if entry.is_late != Some(true) {
+        return None;
+    }
+    match entry.code()? {
         DecisionCode::ExistingJobId => job(entry),
         _ => Some(Name::Key(entry.queue()?, entry.key()?)),
     }

@@ -50,10 +50,7 @@ pub fn response(core: &CoreView<'_>, query: &Monitor) -> Value {
         Monitor::RedisSummary { with_job_ids } => {
             json!({ "data": { "redis": redis_queues::summary(core, *with_job_ids) } })
         }
-        Monitor::Adds { queue, before, after, limit, ascending, system } => {
-            let range = after.unwrap_or(0).saturating_add(1)..before.unwrap_or(u64::MAX);
-            json!({ "data": add_list::page(core, *system, queue.as_deref(), range, *limit, *ascending) })
-        }
+        Monitor::Adds(query) => json!({ "data": add_list::page(core, query) }),
     }
 }
 

@@ -9,6 +9,7 @@ use onceover_engine::api::command::{Command, QueueCommand};
 use onceover_engine::model::job_spec::{Add, JobSpec};
 use onceover_engine::time::Timestamp;
 use onceover_store::SimDisk;
+use onceover_wire::request::AddsQuery;
 use onceover_wire::request::Systems;
 use tokio::sync::oneshot;
 
@@ -112,28 +113,32 @@ fn a_scrape_is_well_formed() {
 #[test]
 fn the_add_log_is_read_newest_first() {
     let seqs = |queue: Option<&str>, before, after, limit| {
-        let response = command(Monitor::Adds {
+        let response = command(Monitor::Adds(Box::new(AddsQuery {
             queue: queue.map(Into::into),
             before,
             after,
             limit,
             system: Systems::Bunqueue,
             ascending: false,
-        });
+            removed: false,
+            job_id: None,
+        })));
         let adds = response["data"]["adds"].as_array().unwrap().clone();
         adds.iter().map(|add| add["seq"].as_u64().unwrap()).collect::<Vec<_>>()
     };
     assert_eq!(seqs(None, None, None, 9), [3, 2, 1]);
     assert_eq!(seqs(Some("b"), None, None, 9), [3, 2]);
     assert_eq!((seqs(None, Some(3), None, 1), seqs(None, None, Some(2), 9)), (vec![2], vec![3]));
-    let newest = command(Monitor::Adds {
+    let newest = command(Monitor::Adds(Box::new(AddsQuery {
         queue: None,
         before: None,
         after: None,
         limit: 1,
         system: Systems::Bunqueue,
         ascending: false,
-    })["data"]["adds"][0]
+        removed: false,
+        job_id: None,
+    })))["data"]["adds"][0]
         .clone();
     assert_eq!(
         (newest["decision"].as_str(), newest["queue"].as_str(), newest["name"].as_str()),

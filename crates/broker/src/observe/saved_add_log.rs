@@ -1,28 +1,251 @@
-//! Serializes the newest entries of the add log. They are saved at shutdown, so that no add waits for them, and loaded at the next start. A
-//! broker that was killed starts with an empty log.
+//! Saves the add log as it grows, in small transactions of its own between turns. A failure only postpones them.
+//!
+//! Two facts cannot wait, so they are staged for the commit of the adds themselves: which sequence numbers may be in use, and that the
+//! stored log is behind. After a crash, numbering continues above those numbers, and the unsaved part becomes a [`LogGap`].
 
-use crate::common::limits::{SAVED_ADDS_BYTES_MAX, SAVED_ADDS_MAX};
 use crate::observe::add_log::{AddEntry, AddLog};
+use crate::observe::stored_entry::{decode_all, encode};
+use crate::observe::unsaved::Saved;
+use onceover_backend::record::LogGap;
+use onceover_engine::time::{Millis, Timestamp};
+use onceover_store::{AddLogChange, Storage, StoreError, StoredAdd};
+use serde::{Deserialize, Serialize};
 
-/// Serializes the newest entries, oldest first.
-pub(crate) fn serialize(log: &AddLog) -> Vec<String> {
-    let mut remaining = SAVED_ADDS_BYTES_MAX;
-    let newest = log.iter().take(SAVED_ADDS_MAX).filter_map(|entry| serde_json::to_string(entry).ok());
-    let mut texts: Vec<String> = newest
-        .take_while(|text| {
-            let left = remaining.checked_sub(text.len());
-            remaining = left.unwrap_or(0);
-            left.is_some()
-        })
-        .collect();
-    texts.reverse();
-    texts
+const SAVE_INTERVAL: Millis = Millis(100);
+const RETRY_INTERVAL: Millis = Millis(500);
+/// How many sequence numbers are reserved at a time.
+const RESERVE_STEP: u64 = 10_000;
+/// The limits of one save. They allow for 1,000 adds per second, each with a start and an end, and for catching up after a burst.
+const NORMAL: Budget = Budget { rows: 500, bytes: 4 << 20 };
+/// The limits while changes arrive faster than [`NORMAL`] could save them. The broker needs its time for clients then.
+const OVERLOADED: Budget = Budget { rows: 50, bytes: 256 << 10 };
+const UNLIMITED: Budget = Budget { rows: usize::MAX, bytes: usize::MAX };
+
+#[derive(Clone, Copy)]
+struct Budget {
+    rows: usize,
+    bytes: usize,
 }
 
-/// Restores saved entries. Skips those that another version wrote in an incompatible format.
-pub(crate) fn restore(log: &mut AddLog, texts: &[String]) {
-    let entries = texts.iter().filter_map(|text| serde_json::from_str::<AddEntry>(text).ok());
-    entries.for_each(|entry| log.restore(entry));
+/// What is stored besides the entries.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+struct State {
+    /// No add has a higher sequence number.
+    reserved: u64,
+    /// Every add up to this number was saved.
+    complete_through: u64,
+    /// The time of the oldest change that may not be saved.
+    behind_since: Option<Timestamp>,
+    gaps: Vec<LogGap>,
+    last_evicted: [u64; 2],
+}
+
+#[derive(Default)]
+pub(crate) struct AddLogSaver {
+    /// False if the database is not a file.
+    is_enabled: bool,
+    state: State,
+    due_at: Option<Timestamp>,
+    /// The value of [`AddLog::changes`] at the last save.
+    changes: u64,
+    has_failed: bool,
+}
+
+impl AddLogSaver {
+    pub(crate) fn load(storage: &impl Storage, now: Timestamp) -> (AddLogSaver, AddLog) {
+        let mut log = AddLog::default();
+        let stored = match storage.load_add_log() {
+            Ok(stored) => stored,
+            Err(error) => {
+                tracing::warn!(%error, "cannot load the add log; new adds will be logged only in memory");
+                return (AddLogSaver::default(), log);
+            }
+        };
+        let state = stored.state.and_then(|json| serde_json::from_str::<State>(&json).ok());
+        // An older format numbered its rows differently.
+        log.needs_rewrite = state.is_none() && !stored.adds.is_empty();
+        let mut state = state.unwrap_or_default();
+        log.gaps = std::mem::take(&mut state.gaps);
+        log.set_last_evicted(state.last_evicted);
+        for entry in decode_all(stored.adds) {
+            match entry {
+                Ok(entry) if entry.seq > log.newest_seq() => log.restore(entry, now),
+                _ => log.needs_rewrite = true,
+            }
+        }
+        log.skip_to(state.reserved);
+        if let Some(since) = state.behind_since.take() {
+            log.add_gap(LogGap {
+                after: state.complete_through,
+                before: log.newest_seq() + 1,
+                from: since.0,
+                to: now.0,
+            });
+        }
+        state.complete_through = log.newest_seq();
+        state.reserved = log.newest_seq();
+        let is_enabled = storage.file().is_some();
+        (AddLogSaver { is_enabled, state, changes: log.changes, ..AddLogSaver::default() }, log)
+    }
+
+    /// Returns when [`AddLogSaver::save_due`] has work to do.
+    pub(crate) fn due_at(&self) -> Option<Timestamp> {
+        self.due_at
+    }
+
+    /// Announces a commit after which the log will change, by at most this many adds.
+    #[inline]
+    pub(crate) fn before_commit(&mut self, now: Timestamp, adds: usize, log: &AddLog, storage: &mut impl Storage) {
+        let newest = log.newest_seq() + adds as u64;
+        if self.is_enabled && (self.state.behind_since.is_none() || newest > self.state.reserved) {
+            self.announce(now, newest);
+            storage.stage_add_log_state(to_json(&self.state, log));
+        }
+    }
+
+    /// Saves a part of the changes if that is due. Call this whenever the log may have changed, with no transaction open.
+    #[inline]
+    pub(crate) fn save_due(&mut self, now: Timestamp, log: &mut AddLog, storage: &mut impl Storage) {
+        if self.is_enabled && (self.due_at.is_some() || log.changes != self.changes || log.is_erasing()) {
+            self.check(now, log, storage);
+        }
+    }
+
+    /// Saves everything, and gives back the unused sequence numbers.
+    pub(crate) fn close(&mut self, log: &mut AddLog, storage: &mut impl Storage) {
+        let is_current = self.due_at.is_none() && self.state.reserved == log.newest_seq() && !log.is_erasing();
+        if !self.is_enabled || is_current {
+            return;
+        }
+        self.state.reserved = log.newest_seq();
+        if let Err(error) = self.save(UNLIMITED, true, log, storage) {
+            tracing::warn!(%error, "cannot save the newest entries of the add log");
+        }
+    }
+
+    fn announce(&mut self, now: Timestamp, newest: u64) {
+        if newest > self.state.reserved {
+            self.state.reserved = newest + RESERVE_STEP;
+        }
+        self.state.behind_since.get_or_insert(now);
+        self.due_at.get_or_insert(now.plus(SAVE_INTERVAL));
+    }
+
+    fn check(&mut self, now: Timestamp, log: &mut AddLog, storage: &mut impl Storage) {
+        // Some changes come without a commit, such as an invalid add.
+        let is_unannounced = self.state.behind_since.is_none() || log.newest_seq() > self.state.reserved;
+        // A later time means that the clock was set back.
+        let is_due = self.due_at.is_some_and(|at| at.is_due(now) || at > now.plus(RETRY_INTERVAL));
+        if is_unannounced {
+            self.announce(now, log.newest_seq());
+        }
+        let is_urgent = (is_unannounced || log.is_erasing()) && !self.has_failed;
+        if !is_due && !is_urgent {
+            return;
+        }
+        let is_overloaded = log.changes - self.changes > NORMAL.rows as u64;
+        self.changes = log.changes;
+        // An unannounced change leaves the log marked as behind, so that the next ones need no transaction of their own.
+        let saved = self.save(if is_overloaded { OVERLOADED } else { NORMAL }, is_due, log, storage);
+        if let Err(error) = &saved
+            && !self.has_failed
+            && !matches!(error, StoreError::Busy { .. })
+        {
+            tracing::warn!(%error, "cannot save the add log; will try again");
+        }
+        self.has_failed = saved.is_err();
+        let pause = if self.has_failed { RETRY_INTERVAL } else { SAVE_INTERVAL };
+        self.due_at = self.state.behind_since.map(|_| now.plus(pause));
+    }
+
+    /// With `may_complete`, the log stops being marked as behind if nothing is left to save.
+    fn save(
+        &mut self,
+        budget: Budget,
+        may_complete: bool,
+        log: &mut AddLog,
+        storage: &mut impl Storage,
+    ) -> Result<(), StoreError> {
+        let (written, has_all_entries) =
+            if log.needs_rewrite { take(log.after(0), UNLIMITED) } else { take(log.unsaved(), budget) };
+        // Deleting more rows than are written keeps the file within the log's limits.
+        let deleted_max = if log.is_erasing() { usize::MAX } else { budget.rows.saturating_mul(2) };
+        let deleted: Vec<u64> = log.deleted().take(deleted_max).collect();
+        let mut state = self.state.clone();
+        if may_complete && has_all_entries && deleted.len() < deleted_max {
+            state.complete_through = log.newest_seq();
+            state.behind_since = None;
+        }
+        storage.save_add_log(&AddLogChange {
+            deletes_all: log.needs_rewrite,
+            deleted: &deleted,
+            written: &written,
+            state: &to_json(&state, log),
+        })?;
+        log.mark_saved(written.iter().map(|row| row.number), deleted.len());
+        self.state = state;
+        Ok(())
+    }
+}
+
+/// Encodes entries until the budget is used up. Also returns whether none was left.
+fn take<'a>(entries: impl Iterator<Item = &'a AddEntry>, budget: Budget) -> (Vec<StoredAdd>, bool) {
+    let mut rows = Vec::new();
+    let mut bytes = 0;
+    for entry in entries {
+        if rows.len() == budget.rows || bytes >= budget.bytes {
+            return (rows, false);
+        }
+        bytes += entry.weight as usize;
+        rows.push(encode(entry));
+    }
+    (rows, true)
+}
+
+fn to_json(state: &State, log: &AddLog) -> String {
+    let state = State { gaps: log.gaps().to_vec(), last_evicted: log.last_evicted(), ..state.clone() };
+    serde_json::to_string(&state).unwrap_or_default()
+}
+
+impl AddLog {
+    /// Returns whether the database still has entries that a user has cleared or flushed.
+    #[must_use]
+    pub fn is_erasing(&self) -> bool {
+        self.needs_rewrite || self.has_flushed_rows
+    }
+
+    /// Returns the entries to save, most important first.
+    fn unsaved(&self) -> impl Iterator<Item = &AddEntry> {
+        let new = self
+            .keyed
+            .new_discarded()
+            .chain(self.plain.new_discarded())
+            .chain(self.keyed.new_others())
+            .chain(self.plain.new_others());
+        new.chain(self.keyed.outdated()).chain(self.plain.outdated())
+    }
+
+    fn deleted(&self) -> impl Iterator<Item = u64> {
+        self.keyed.unsaved.deleted.iter().chain(&self.plain.unsaved.deleted).copied()
+    }
+
+    /// Records that these entries were written, and that the first `deleted` rows of [`AddLog::deleted`] were deleted.
+    fn mark_saved(&mut self, written: impl Iterator<Item = u64>, mut deleted: usize) {
+        for seq in written {
+            if let Some(entry) = self.keyed.get_mut(seq).or_else(|| self.plain.get_mut(seq)) {
+                entry.saved = Saved::Current;
+            }
+        }
+        for ring in [&mut self.keyed, &mut self.plain] {
+            let count = deleted.min(ring.unsaved.deleted.len());
+            ring.unsaved.deleted.drain(..count);
+            deleted -= count;
+            ring.skip_saved();
+        }
+        self.needs_rewrite = false;
+        self.has_flushed_rows = false;
+    }
 }
 
 #[cfg(test)]

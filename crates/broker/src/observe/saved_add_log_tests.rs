@@ -1,13 +1,16 @@
-//! Tests that the add log survives a restart.
+//! Tests that the add log survives a restart or a crash.
 
 use super::*;
+use crate::common::limits::ADD_LOG_ENTRIES_MAX;
 use crate::observe::add_log::{AddSource, InvalidEntry, LoggedAdd};
 use onceover_engine::api::effects::{AddFacts, AddRecord, Decision};
+use onceover_engine::api::effects::{AttemptEvent, Transition};
 use onceover_engine::model::ids::{Generation, JobId, Origin};
 use onceover_engine::model::job_spec::{Add, JobSpec};
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{DecisionCode, FreedBy, ObservedKey, ObservedOwner, ObservedRelease, TtlWindow};
 use onceover_engine::time::{Millis, Timestamp};
+use onceover_store::SqliteStore;
 use onceover_wire::request::RejectedAdd;
 
 const AT: Timestamp = Timestamp(1_700_000_000_000);
@@ -60,48 +63,154 @@ fn invalid() -> LoggedAdd {
     LoggedAdd::Invalid(Box::new(InvalidEntry { at: AT, origin: Origin::Internal, text: "no".to_owned(), add }))
 }
 
-fn next(log: &AddLog) -> AddLog {
-    let mut next = AddLog::default();
-    restore(&mut next, &serialize(log));
-    next
+/// A log with its database. Each step does what the core does around a commit.
+struct Saving {
+    folder: tempfile::TempDir,
+    store: SqliteStore,
+    saver: AddLogSaver,
+    log: AddLog,
+    now: Timestamp,
+}
+
+impl Saving {
+    fn open(folder: tempfile::TempDir, now: Timestamp) -> Saving {
+        let store = SqliteStore::open(&folder.path().join("onceover.db")).unwrap();
+        let (saver, log) = AddLogSaver::load(&store, now);
+        Saving { folder, store, saver, log, now }
+    }
+
+    fn new() -> Saving {
+        Saving::open(tempfile::tempdir().unwrap(), AT)
+    }
+
+    fn add(&mut self, adds: Vec<LoggedAdd>) {
+        self.saver.before_commit(self.now, adds.len(), &self.log, &mut self.store);
+        self.store.commit_keyspace(&[]).unwrap();
+        for add in adds {
+            self.log.record(self.now, add, AddSource::App, 12);
+        }
+        self.saver.save_due(self.now, &mut self.log, &mut self.store);
+    }
+
+    fn wait(&mut self, intervals: usize) {
+        for _ in 0..intervals {
+            self.now = self.now.plus(SAVE_INTERVAL);
+            self.saver.save_due(self.now, &mut self.log, &mut self.store);
+        }
+    }
+
+    fn crash(self) -> Saving {
+        drop(self.store);
+        Saving::open(self.folder, self.now.plus(Millis(1)))
+    }
+
+    fn restart(mut self) -> Saving {
+        self.saver.close(&mut self.log, &mut self.store);
+        self.crash()
+    }
+
+    fn entries(&self) -> String {
+        serde_json::to_string(&self.log.iter().collect::<Vec<_>>()).unwrap()
+    }
 }
 
 #[test]
-fn a_saved_log_is_restored_unchanged() {
-    let mut log = AddLog::default();
-    for (add, source) in [(full(3), AddSource::App), (invalid(), AddSource::PreviousRun("node #3".into()))] {
-        log.record(AT, add, source, 12);
-    }
-    let mut next = next(&log);
-    assert_eq!(format!("{:?}", next.iter().collect::<Vec<_>>()), format!("{:?}", log.iter().collect::<Vec<_>>()));
-    assert_eq!(next.record(AT, invalid(), AddSource::Broker, 0), 3, "numbers go on");
-    assert_eq!((next.len(), next.dropped()), (3, 0));
+fn a_restart_keeps_every_entry_and_the_numbering() {
+    let mut log = Saving::new();
+    log.add(vec![full(3), invalid(), full(5_000)]);
+    let before = log.entries();
+    let mut log = log.restart();
+    assert_eq!(log.entries(), before);
+    log.add(vec![invalid()]);
+    assert_eq!((log.log.newest_seq(), log.log.dropped(), log.log.gaps()), (4, 0, &[][..]));
 }
 
 #[test]
-fn the_newest_are_kept_within_their_bounds() {
-    let mut log = AddLog::default();
-    for _ in 0..SAVED_ADDS_MAX + 10 {
-        log.record(AT, invalid(), AddSource::Broker, 0);
+fn a_crash_marks_a_gap_only_if_something_was_not_saved() {
+    let mut log = Saving::new();
+    log.add(vec![invalid()]);
+    log.wait(1);
+    assert_eq!(log.saver.due_at(), None);
+    let mut log = log.crash();
+    assert_eq!((log.log.len(), log.log.gaps()), (1, &[][..]));
+    log.add(vec![invalid()]);
+    let lost = log.log.newest_seq();
+    let mut log = log.crash();
+    log.add(vec![invalid()]);
+    let log = log.restart();
+    let [gap] = log.log.gaps() else { panic!("{:?}", log.log.gaps()) };
+    assert_eq!(log.log.len(), 2);
+    assert!(gap.after < lost && lost < gap.before && gap.before == log.log.newest_seq());
+}
+
+#[test]
+fn a_number_without_a_commit_is_not_reused() {
+    let mut log = Saving::new();
+    for _ in 0..3 {
+        log.log.record(AT, invalid(), AddSource::App, 0);
+        log.saver.save_due(AT, &mut log.log, &mut log.store);
     }
-    let few = next(&log);
-    assert_eq!((few.len(), few.oldest_seq(), few.dropped()), (SAVED_ADDS_MAX, Some(11), 0));
-    // A serialized payload takes twice its size.
+    let log = log.crash();
+    assert!(log.log.newest_seq() >= 3);
+    assert_eq!(log.log.gaps().len(), 1);
+}
+
+#[test]
+fn a_thousand_adds_at_once_are_saved_within_a_second() {
+    let mut log = Saving::new();
+    log.add(vec![invalid(); 1_000]);
+    log.wait(9);
+    let log = log.crash();
+    assert_eq!((log.log.len(), log.log.gaps()), (1_000, &[][..]));
+}
+
+#[test]
+fn under_load_discarded_payloads_are_saved_first() {
+    let mut log = Saving::new();
     for _ in 0..5 {
-        log.record(AT, full(SAVED_ADDS_BYTES_MAX / 40), AddSource::Broker, 0);
+        log.add(vec![invalid(); 2_000]);
+        log.add(vec![full(3); 10]);
+        log.wait(1);
     }
-    let long = 2 * SAVED_ADDS_BYTES_MAX / 40;
-    assert!(serialize(&log).iter().map(String::len).sum::<usize>() <= SAVED_ADDS_BYTES_MAX);
-    assert_eq!(serialize(&log).iter().rev().take_while(|text| text.len() > long).count(), 5);
+    let log = log.crash();
+    assert_eq!(log.log.iter().filter(|entry| entry.decided().is_some()).count(), 50);
+    assert_eq!((log.log.len(), log.log.gaps().len()), (5 * OVERLOADED.rows, 1));
 }
 
 #[test]
-fn unreadable_entries_are_skipped() {
-    let mut log = AddLog::default();
-    log.record(AT, invalid(), AddSource::Broker, 0);
-    let mut texts = serialize(&log);
-    texts.insert(0, r#"{"seq": 1, "shape": "of another version"}"#.to_owned());
-    let mut next = AddLog::default();
-    restore(&mut next, &texts);
-    assert_eq!(next.len(), 1);
+fn a_later_step_of_a_saved_job_is_saved() {
+    let mut log = Saving::new();
+    log.add(vec![full(3)]);
+    log.wait(1);
+    log.saver.before_commit(log.now, 0, &log.log, &mut log.store);
+    let change = Transition::Started { conn: None, owner: Some("mailer".into()), identity: None };
+    log.log.record_attempt(AttemptEvent { at: AT, generation: Generation(9), change, adds_before: 0 }, |_| None);
+    log.wait(1);
+    let log = log.crash();
+    let run = log.log.get(1).unwrap().recorded_job().unwrap().runs.remove(0);
+    assert_eq!((run.worker.as_deref(), run.disconnected_at), (Some("mailer"), Some(log.now.0)));
+}
+
+#[test]
+fn evicted_and_cleared_entries_leave_the_file() {
+    let mut log = Saving::new();
+    log.add(vec![invalid(); 10]);
+    log.wait(1);
+    log.add(vec![invalid(); ADD_LOG_ENTRIES_MAX]);
+    log.wait(1);
+    assert_eq!(log.store.load_add_log().unwrap().adds[0].number, 11);
+    log.log.clear();
+    log.saver.save_due(log.now, &mut log.log, &mut log.store);
+    assert_eq!(log.store.load_add_log().unwrap().adds, []);
+    assert!(log.restart().log.newest_seq() > ADD_LOG_ENTRIES_MAX as u64);
+}
+
+#[test]
+fn an_unreadable_entry_is_skipped() {
+    let mut log = Saving::new();
+    log.add(vec![invalid(); 3]);
+    let mut log = log.restart();
+    let written = [StoredAdd { number: 2, entry: "damaged".to_owned(), payload: None }];
+    log.store.save_add_log(&AddLogChange { written: &written, ..AddLogChange::default() }).unwrap();
+    assert_eq!(log.crash().log.iter().map(|entry| entry.seq).collect::<Vec<_>>(), [3, 1]);
 }

@@ -1,10 +1,12 @@
 //! What the scripts of BullMQ and Bull have done, as the Redis server reports it with each commit.
 
 use crate::observe::add_log::{AddEntry, AddSource, Category};
-use onceover_backend::trace::{Expiry, JobEventKind, Library, PreviousJob};
+use crate::observe::job_record::JobStep;
+use onceover_backend::trace::{Expiry, Library, OverwrittenJob, PreviousJob};
 use onceover_backend::{Add, Content, Decision, JobState, QueueName, QueueSystem, scripted};
 use onceover_engine::model::fault::Fault;
 use onceover_engine::model::history::JobOutcome;
+use onceover_engine::model::ids::ConnId;
 use onceover_engine::model::job_spec::{Payload, payload_as_hex};
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::time::Timestamp;
@@ -21,6 +23,8 @@ pub enum ScriptEvent {
     /// A job has completed or failed permanently in the queue with this local ID.
     Finished(Arc<str>, JobOutcome),
     Job(Box<ScriptedJobEvent>),
+    /// The connection of a worker has closed.
+    Disconnected(ConnId),
     /// One database, or all of them, was emptied. The job IDs in its adds would name other jobs.
     Flushed(Option<u8>),
 }
@@ -34,7 +38,7 @@ pub struct ScriptedJobEvent {
     pub id: Box<str>,
     /// The job's key. Read only when the job is created or started.
     pub key: Option<Box<str>>,
-    pub kind: JobEventKind,
+    pub step: JobStep,
 }
 
 /// An add of BullMQ or Bull, and what its script decided.
@@ -46,43 +50,63 @@ pub struct ScriptedAdd {
     /// The queue's local ID, such as `mail@bullmq`.
     pub queue: Arc<str>,
     /// `None` if the script's writes match no known decision.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub decision: Option<DecisionCode>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<Content>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<Box<str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub custom_id: Option<Box<str>>,
     /// The job that was created or returned.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub job: Option<Box<str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub replaced_job: Option<Box<str>>,
     /// JSON.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub data: Option<Content>,
     /// As the client sent them, because most are never read. `None` if they were too long to keep.
     #[serde(with = "payload_as_hex", skip_serializing_if = "Option::is_none")]
     pub options: Option<Payload>,
     pub options_bytes: u64,
     /// The payload of the returned job, if it differs.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub existing_data: Option<Content>,
     /// The state of the job that was returned or replaced.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub existing_state: Option<JobState>,
     /// The options of the returned job's add, if they were sent differently.
     #[serde(with = "payload_as_hex", skip_serializing_if = "Option::is_none")]
     pub existing_options: Option<Payload>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub library: Option<Library>,
     /// `None` if the key was free.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub key_before: Option<Expiry>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub key_after: Option<Expiry>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub previous: Option<Box<PreviousJob>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub overwritten: Option<Box<OverwrittenJob>>,
     /// The returned job has been removed, so only the add log can have its payload.
     #[serde(skip)]
     pub is_owner_gone: bool,
     pub has_children: bool,
     /// What the script returned instead of a job ID.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<Box<str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub fault: Option<Fault>,
     /// The client's address. `None` for an add from the UI.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub peer: Option<SocketAddr>,
     /// The name that the client gave its connection.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub connection_name: Option<Box<str>>,
     /// The entry that this add replays.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub replay_of: Option<u64>,
 }
 
@@ -90,6 +114,22 @@ impl ScriptedAdd {
     #[must_use]
     pub fn outcome(&self) -> Option<Outcome> {
         self.decision.map(DecisionCode::outcome)
+    }
+
+    /// Returns the add as it is logged if its changes could not be stored.
+    #[must_use]
+    pub fn rejected_by_storage(&self, error: &str) -> ScriptedAdd {
+        ScriptedAdd {
+            decision: Some(DecisionCode::RejectedStorage),
+            error: Some(error.into()),
+            job: None,
+            replaced_job: None,
+            existing_data: None,
+            existing_state: None,
+            overwritten: None,
+            key_after: self.key_before,
+            ..self.clone()
+        }
     }
 
     #[must_use]
@@ -115,6 +155,7 @@ impl ScriptedAdd {
         let add = Add {
             job: owned(&self.job),
             key: owned(&self.key),
+            unused_id: owned(&self.custom_id).filter(|_| self.job != self.custom_id),
             replaced_job: owned(&self.replaced_job),
             data: self.data.clone(),
             options: Some(self.options_json()),
@@ -132,7 +173,7 @@ impl ScriptedAdd {
         match category {
             Category::Deduplicated => self.outcome() == Some(Outcome::Deduplicated),
             Category::Rejected => self.outcome() == Some(Outcome::Rejected),
-            Category::DataDiffers => self.existing_data.is_some(),
+            Category::DataDiffers => self.existing_data.is_some() || self.overwritten.is_some(),
             Category::Replay => self.replay_of.is_some(),
             Category::MayRunTwice => self.previous.as_ref().is_some_and(|previous| previous.may_run_twice()),
         }
@@ -143,8 +184,11 @@ impl ScriptedAdd {
     pub fn bytes(&self) -> usize {
         let texts = [&self.key, &self.custom_id, &self.job, &self.replaced_job, &self.error, &self.connection_name];
         let texts = texts.into_iter().flatten().map(|text| text.len());
-        let values =
-            [&self.name, &self.data, &self.existing_data].into_iter().flatten().map(|value| value.known_text().len());
+        let values = [&self.name, &self.data, &self.existing_data]
+            .into_iter()
+            .flatten()
+            .chain(self.overwritten.as_ref().map(|job| &job.data))
+            .map(|value| value.known_text().len());
         let options = self.options.iter().chain(&self.existing_options).map(|options| options.len());
         self.queue.len()
             + texts.chain(values).chain(options).chain(self.previous.as_ref().map(|job| job.id.len())).sum::<usize>()

@@ -67,6 +67,9 @@ pub struct JobsArgs {
     /// Return only jobs with all of these words in their ID, name, key, error or payload. `"shop": 7` matches a payload field.
     #[serde(default)]
     words: String,
+    /// Return removed jobs instead. Only an Onceover broker keeps them.
+    #[serde(default)]
+    removed: bool,
     /// Return only jobs that match this filter, such as `name:send error:*smtp* added:today`. Terms are words, field:value or -field:value.
     #[serde(default)]
     filter: String,
@@ -80,6 +83,9 @@ pub struct JobArgs {
     queue: String,
     /// The job ID.
     id: String,
+    /// Return the record of a removed job with this ID.
+    #[serde(default)]
+    removed: bool,
 }
 
 #[tool_router(router = read_tools, vis = "pub(super)")]
@@ -150,7 +156,12 @@ impl McpServer {
     )]
     async fn list_jobs(&self, Parameters(args): Parameters<JobsArgs>) -> Response {
         let state = args.state.map(|state| parse_state("state", &state.trim().to_lowercase())).transpose()?;
-        let query = JobsQuery { states: state.into_iter().collect(), skip_data: true, ..JobsQuery::default() };
+        let query = JobsQuery {
+            states: state.into_iter().collect(),
+            skip_data: true,
+            removed: args.removed,
+            ..JobsQuery::default()
+        };
         let text = SearchText { words: vec![args.words], filter: args.filter };
         let matcher = JobMatcher::new(&*self.backend, &text).await.map_err(error_message)?;
         let write = |job: &Job| match matcher.matches(job).describe() {
@@ -162,10 +173,16 @@ impl McpServer {
 
     #[tool(
         title = "Read a job's payload, errors and logs",
-        description = "Returns one job's details: its payload, options, result, errors and logs. Large values are truncated.",
+        description = "Returns one job's details: its payload, options, result, runs, errors and logs. Large values are truncated.",
         annotations(read_only_hint = true)
     )]
     async fn show_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
+        if args.removed {
+            let jobs = self.backend.removed_job(&args.queue, &args.id).await.map_err(error_message)?;
+            return response::job_detail(
+                jobs.into_iter().next().ok_or("The add log has no removed job with this ID in this queue.")?,
+            );
+        }
         let (mut texts, hidden) = (Vec::new(), self.backend.hidden_note(Some(&args.queue)));
         let with_note = |text: String| with_warnings(&text, hidden.as_slice());
         for named in queues_with_job(&self.backend, &args.queue, &args.id).await.map_err(error_message)? {
@@ -177,7 +194,8 @@ impl McpServer {
 
 impl McpServer {
     async fn describe_job(&self, backend: &dyn Backend, queue: &str, id: &str) -> Response {
-        let detail = jobs::find(backend, queue, id).await.map_err(error_message)?;
+        let mut detail = jobs::find(backend, queue, id).await.map_err(error_message)?;
+        self.backend.add_runs(&mut detail).await.map_err(error_message)?;
         let note = crate::jobs::why_not_running(backend, &detail.job).await.map_err(error_message)?;
         let note = note.map(|note| format!("\n{note}")).unwrap_or_default();
         let changes = suggest::for_job(backend, &detail.job, self.allows_changes).await;

@@ -12,6 +12,7 @@ use onceover_explain::text::decision::full_sentence;
 use onceover_explain::text::key::{holder, time_left};
 use onceover_explain::text::queue::limits;
 use onceover_explain::text::queue_health::describe as describe_status;
+use onceover_explain::text::record::end_sentence;
 use onceover_explain::text::visible;
 use rmcp::schemars;
 use serde::Deserialize;
@@ -167,7 +168,8 @@ pub fn key(key: &Key) -> String {
 }
 
 pub fn add(add: &Add) -> String {
-    explained_add(add, &full_sentence(add))
+    let end = add.trace.end.as_deref().map(|end| format!(" {}", end_sentence(end))).unwrap_or_default();
+    explained_add(add, &(full_sentence(add) + &end))
 }
 
 pub fn explained_add(add: &Add, why: &str) -> String {
@@ -188,7 +190,7 @@ pub fn explained_add(add: &Add, why: &str) -> String {
 }
 
 pub fn job(job: &Job) -> String {
-    if job.state == JobState::Gone {
+    if job.state == JobState::Gone && job.removed_at.is_none() {
         return format!("{} (gone) in {}: only its ID is left", visible(&job.id), visible(&job.queue.to_string()));
     }
     let error = job.error.as_ref().map(|error| excerpt(error, ROW_VALUE_BYTES_MAX)).filter(|error| !error.is_empty());
@@ -200,7 +202,7 @@ pub fn job(job: &Job) -> String {
         "{} {} ({}) in {queue}, added {added}{size}{error}",
         visible(&job.id),
         visible(&job.name),
-        job.state.as_str()
+        crate::jobs::state_label(job)
     )
 }
 

@@ -1,6 +1,7 @@
 //! Reads the add log with `ListAdds`.
 
 use crate::{Client, parse};
+use onceover_backend::record::LogGap;
 use onceover_backend::{
     Add, AddsMode, Content, Decision, Error, ErrorKind, JobState, Omission, Page, Pages, async_trait, scripted,
 };
@@ -19,6 +20,10 @@ pub struct AddPages {
     cursor: Option<u64>,
     /// Whether the broker has dropped new adds from its log before they were read.
     has_gap: bool,
+    /// The log's gaps within the range that was read.
+    crash_gaps: Vec<LogGap>,
+    /// The highest number of an add that the log has evicted. An older broker does not report it.
+    dropped: Option<u64>,
 }
 
 impl Client {
@@ -37,13 +42,22 @@ impl AddPages {
             system: None,
             cursor: None,
             has_gap: false,
+            crash_gaps: Vec::new(),
+            dropped: None,
         }
     }
 
     /// Returns the newest adds between two sequence numbers, and the newest sequence number in the log.
-    async fn fetch(&self, before: Option<u64>, after: Option<u64>) -> Result<(Vec<Add>, Option<u64>), Error> {
+    async fn fetch(&mut self, before: Option<u64>, after: Option<u64>) -> Result<(Vec<Add>, Option<u64>), Error> {
         let request = json!({ "cmd": "ListAdds", "queue": self.queue, "system": self.system, "before": before, "after": after, "limit": PAGE_ADDS_MAX });
         let response = self.client.connection().query(request).await?;
+        self.dropped = response["data"]["dropped"].as_u64();
+        for gap in parse_gaps(&response) {
+            let is_new = self.mode == AddsMode::Past || self.cursor.is_some_and(|cursor| gap.before > cursor + 1);
+            if is_new && !self.crash_gaps.contains(&gap) {
+                self.crash_gaps.push(gap);
+            }
+        }
         Ok((parse::rows(&response["data"]["adds"], parse_add)?, response["data"]["newest"].as_u64()))
     }
 
@@ -61,7 +75,9 @@ impl AddPages {
             }
             adds.append(&mut older);
         }
-        if newest.is_some_and(|newest| newest > after + PAGE_ADDS_MAX) {
+        if let Some(dropped) = self.dropped {
+            self.has_gap |= dropped > after;
+        } else if newest.is_some_and(|newest| newest > after + PAGE_ADDS_MAX) {
             let next = json!({ "cmd": "ListAdds", "system": "all", "after": after, "before": after + 2, "limit": 1 });
             self.has_gap |= self.client.connection().query(next).await?["data"]["adds"][0].is_null();
         }
@@ -88,8 +104,16 @@ impl Pages<Add> for AddPages {
 
     fn omissions(&self) -> Vec<Omission> {
         let error = Error::new(ErrorKind::Other, "The broker dropped them from its add log before they were read.");
-        self.has_gap.then(|| Omission::Unreadable { part: "some adds".to_owned(), error }).into_iter().collect()
+        self.has_gap
+            .then(|| Omission::Unreadable { part: "some adds".to_owned(), error })
+            .into_iter()
+            .chain(Omission::log_gaps(&self.crash_gaps))
+            .collect()
     }
+}
+
+pub(super) fn parse_gaps(response: &Value) -> Vec<LogGap> {
+    serde_json::from_value(response["data"]["gaps"].clone()).unwrap_or_default()
 }
 
 fn sequence(add: &Add) -> Option<u64> {
@@ -102,6 +126,7 @@ fn parse_add(row: &Value) -> Option<Add> {
         job: parse::string(&row["jobId"]),
         key: parse::string(&row["deduplicationId"]),
         requested_id: parse::string(&row["customId"]),
+        unused_id: parse::string(&row["customId"]).filter(|id| row["jobId"] != *id),
         data_bytes: row["dataBytes"].as_u64(),
         replaced_job: parse::string(&row["replaced"]),
         name: parse::string(&row["name"]),

@@ -3,8 +3,9 @@
 use super::AllQueues;
 use onceover_backend::budget::BATCH_SIZE;
 use onceover_backend::{
-    Add, AddsMode, Backend, Capabilities, Guarded, Job, JobDetail, JobField, JobIdScope, JobsQuery, Key, KeyKind,
-    Omission, Page, Pages, Queue, QueueName, QueueSystem, Result, Schedule, System, Verdict, async_trait, scripted,
+    Add, AddsMode, Backend, Capabilities, Failing, Guarded, Job, JobDetail, JobField, JobIdScope, JobsQuery, Key,
+    KeyKind, Omission, Page, Pages, Queue, QueueName, QueueSystem, Result, Schedule, System, Verdict, async_trait,
+    scripted,
 };
 use onceover_client::{Client, parse};
 use std::collections::{BTreeMap, BTreeSet};
@@ -89,6 +90,12 @@ impl Backend for AllQueues {
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
+        if query.removed {
+            return self.broker().map_or_else(
+                |error| Box::new(Failing(error)) as Box<dyn Pages<Job>>,
+                |broker| broker.removed_jobs(query),
+            );
+        }
         let typed = query.queue.clone();
         self.chain(
             typed.as_deref(),

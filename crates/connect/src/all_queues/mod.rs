@@ -3,6 +3,7 @@
 //! Those are read only through the host and port that the user gave, so a token never goes anywhere else.
 
 mod lists;
+mod records;
 
 use crate::detect::is_shared_port;
 use crate::{Protocol, ServerUrl, broker_address};

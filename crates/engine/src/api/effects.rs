@@ -4,9 +4,9 @@ use crate::api::event::Event;
 use crate::api::notice::DashboardEvent;
 use crate::api::reply::{Reply, Totals};
 use crate::model::history::JobOutcome;
-use crate::model::ids::{Generation, JobId, KeyText, Origin};
-use crate::model::job::{Job, StoredState};
-use crate::model::job_spec::Add;
+use crate::model::ids::{ConnId, Generation, JobId, KeyText, Origin};
+use crate::model::job::{Job, LogLine};
+use crate::model::job_spec::{Add, Payload};
 use crate::model::job_state::JobState;
 use crate::model::key::{DecisionCode, ObservedKey, ObservedOwner, ObservedRelease};
 use crate::time::Timestamp;
@@ -32,7 +32,7 @@ pub struct Effects {
     pub adds: Vec<Box<AddRecord>>,
     /// Every job that completed or failed permanently, with its queue.
     pub finished: Vec<(Arc<str>, JobOutcome)>,
-    /// The starts and ends of the attempts of jobs that have a key or custom ID, in order.
+    /// What has happened to jobs after their adds, in order.
     pub attempts: Vec<AttemptEvent>,
     /// Whether a command in this turn requested that its changes survive a power loss.
     pub durable: bool,
@@ -49,38 +49,81 @@ pub struct Effects {
 }
 
 impl Effects {
-    /// Records that an attempt has started or ended. Call this after the job's state has changed.
     #[inline]
-    pub(crate) fn record_attempt_event(&mut self, job: &Job, at: Timestamp) {
-        self.record_job_event(job, at, false);
-    }
-
-    pub(crate) fn record_edit(&mut self, job: &Job, at: Timestamp) {
-        self.record_job_event(job, at, true);
+    pub(crate) fn record(&mut self, generation: Generation, at: Timestamp, change: Transition) {
+        self.attempts.push(AttemptEvent { at, generation, change, adds_before: self.adds.len() });
     }
 
     #[inline]
-    fn record_job_event(&mut self, job: &Job, at: Timestamp, is_edit: bool) {
-        if job.dedup_key.is_some() || job.has_custom_id {
-            let (queue, id, key) = (Arc::clone(&job.spec.queue), job.id.clone(), job.dedup_key.clone());
-            let (state, adds_before) = (job.state, self.adds.len());
-            self.attempts.push(AttemptEvent { at, queue, id, key, state, is_edit, adds_before });
-        }
+    pub(crate) fn record_start(&mut self, job: &Job, at: Timestamp, conn: Option<ConnId>, owner: Option<Arc<str>>) {
+        let has_identity = job.dedup_key.is_some() || job.has_custom_id;
+        let identity = has_identity.then(|| JobIdentity {
+            queue: Arc::clone(&job.spec.queue),
+            id: job.id.clone(),
+            key: job.dedup_key.clone(),
+        });
+        self.record(job.generation, at, Transition::Started { conn, owner, identity });
+    }
+
+    /// Records that an attempt has ended without finishing the job. Call this after the job's state has changed.
+    pub(crate) fn record_requeue(&mut self, job: &Job, at: Timestamp) {
+        self.record(job.generation, at, Transition::Requeued { due_at: job.run_at });
     }
 }
 
-/// The start or end of an attempt, or an edit of the payload that the next attempt gets, for the add log.
+/// A step in a job's life, for the add log.
 #[derive(Debug)]
 pub struct AttemptEvent {
     pub at: Timestamp,
+    pub generation: Generation,
+    pub change: Transition,
+    /// How many of [`Effects::adds`] precede the event.
+    pub adds_before: usize,
+}
+
+#[derive(Debug)]
+pub enum Transition {
+    Started {
+        conn: Option<ConnId>,
+        owner: Option<Arc<str>>,
+        /// `None` if the job has neither a key nor a custom ID.
+        identity: Option<JobIdentity>,
+    },
+    /// The attempt is about to fail with this error.
+    Error {
+        message: String,
+        stack: Vec<String>,
+    },
+    /// The attempt lost its lock or its heartbeat.
+    Stalled,
+    /// The connection that pulled the job has closed.
+    Disconnected,
+    /// The job returned to its queue because that connection closed.
+    Released,
+    /// An injected fault discarded the acknowledgment.
+    Redelivered,
+    Requeued {
+        due_at: Timestamp,
+    },
+    Completed {
+        result: Option<Payload>,
+    },
+    Failed {
+        error: Option<String>,
+    },
+    Edited {
+        data: Option<Payload>,
+    },
+    Removed {
+        logs: Vec<LogLine>,
+    },
+}
+
+#[derive(Debug)]
+pub struct JobIdentity {
     pub queue: Arc<str>,
     pub id: JobId,
     pub key: Option<KeyText>,
-    /// The job's new state.
-    pub state: StoredState,
-    pub is_edit: bool,
-    /// How many of [`Effects::adds`] precede the event.
-    pub adds_before: usize,
 }
 
 /// An add and its decision, with everything that the UI needs to explain it.

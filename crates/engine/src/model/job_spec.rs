@@ -146,9 +146,15 @@ pub mod payload_as_hex {
     use serde::de::Error as _;
     use serde::{Deserialize, Deserializer, Serializer};
 
+    const DIGITS: &[u8; 16] = b"0123456789abcdef";
+
     pub fn serialize<S: Serializer>(bytes: &Option<Payload>, to: S) -> Result<S::Ok, S::Error> {
         let bytes = bytes.as_deref().unwrap_or_default();
-        let text: String = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+        let mut text = String::with_capacity(2 * bytes.len());
+        for byte in bytes {
+            text.push(char::from(DIGITS[usize::from(byte >> 4)]));
+            text.push(char::from(DIGITS[usize::from(byte & 15)]));
+        }
         to.serialize_str(&text)
     }
 
@@ -158,7 +164,8 @@ pub mod payload_as_hex {
         if !digits.len().is_multiple_of(2) || !digits.is_ascii() {
             return Err(D::Error::custom("a payload must be pairs of hexadecimal digits"));
         }
-        let byte = |pair: &[u8]| std::str::from_utf8(pair).ok().and_then(|pair| u8::from_str_radix(pair, 16).ok());
+        let digit = |digit: u8| char::from(digit).to_digit(16);
+        let byte = |pair: &[u8]| u8::try_from(digit(pair[0])? << 4 | digit(pair[1])?).ok();
         digits
             .chunks(2)
             .map(byte)

@@ -1,6 +1,6 @@
 //! Job delivery: pulls, and the release of jobs when a connection closes (docs/protocol.md, "Connections").
 
-use crate::api::effects::Effects;
+use crate::api::effects::{Effects, Transition};
 use crate::api::event::EventKind;
 use crate::api::rejection::Rejection;
 use crate::api::reply::{Delivered, JobRecord, Reply};
@@ -102,7 +102,7 @@ impl Engine {
         job.state = StoredState::Active;
         job.started_at = Some(now);
         job.last_heartbeat = now;
-        effects.record_attempt_event(job, now);
+        effects.record_start(job, now, conn, pull.owner.clone());
         // Copy the job before attaching its delivery. The token is returned separately.
         let record = JobRecord { job: job.clone(), state: JobState::Active };
         job.delivery =
@@ -171,11 +171,13 @@ impl Engine {
                 None => delivery.detached,
             };
             delivery.conn = None;
+            effects.record(generation, now, Transition::Disconnected);
             effects.bulk_jobs_changed += 1;
             if stays_active {
                 delivery.conn_lost_at = Some(now);
             } else if !self.drop_lost(generation, now, effects) {
                 self.release(generation, now);
+                effects.record(generation, now, Transition::Released);
             }
         }
         let is_last = self.delivered.get(&conn).is_none_or(RankedSet::is_empty);

@@ -1,6 +1,6 @@
 //! Changes to a single job other than adding, pulling and finishing it (docs/protocol.md, "Changing jobs").
 
-use crate::api::effects::Effects;
+use crate::api::effects::{Effects, Transition};
 use crate::api::event::EventKind;
 use crate::api::rejection::Rejection;
 use crate::api::reply::Reply;
@@ -63,13 +63,13 @@ impl Engine {
         let fingerprint = self.fingerprint(data.as_ref());
         let job = self.job_mut(generation);
         job.fingerprint = fingerprint;
-        job.data = Blob::from(data);
+        job.data = Blob::from(data.clone());
         // Keep the flow links that clients read from the payload when the payload is replaced.
         if job.parent_id().is_some() || !job.children_ids().is_empty() {
             job.links_mut();
         }
         self.dirty.job_data(generation);
-        effects.record_edit(self.job(generation), now);
+        effects.record(generation, now, Transition::Edited { data });
         Ok(Reply::Ok)
     }
 
@@ -148,6 +148,7 @@ impl Engine {
         (job.run_at, job.last_heartbeat) = (now.plus(delay), now);
         let (id, queue) = (job.id.clone(), job.queue);
         self.enter(generation, now);
+        effects.record_requeue(self.job(generation), now);
         self.emit(effects, queue, Some(&id), now, EventKind::Delayed { delay });
     }
 
@@ -168,6 +169,7 @@ impl Engine {
                 job.started_at = None;
                 job.run_at = now;
                 self.enter(generation, now);
+                effects.record_requeue(self.job(generation), now);
                 self.emit(effects, queue, Some(&claim.id), now, EventKind::Waiting { prev: JobState::Active });
                 Ok(Reply::Ok)
             }
@@ -211,6 +213,7 @@ impl Engine {
         rare.unresolved = waits_for;
         let queue = job.queue;
         self.enter(generation, now);
+        effects.record_requeue(self.job(generation), now);
         self.emit(effects, queue, Some(&claim.id), now, EventKind::WaitingChildren);
         Ok(Reply::Moved)
     }

@@ -1,6 +1,6 @@
 //! Counts pending faults and injects `redeliver` and `stall`. The broker injects the faults of adds, because they involve connections.
 
-use crate::api::effects::Effects;
+use crate::api::effects::{Effects, Transition};
 use crate::model::fault::{Fault, FaultCount, REDELIVERY_MESSAGE};
 use crate::model::ids::Generation;
 use crate::model::job_state::JobState;
@@ -49,13 +49,14 @@ impl Engine {
     /// Returns an acknowledged job to its queue if `redeliver` is pending, as if the acknowledgment had been lost. The job keeps
     /// its key and uses no attempt. Returns whether the fault was injected.
     #[cold]
-    pub(crate) fn redeliver(&mut self, generation: Generation, now: Timestamp) -> bool {
+    pub(crate) fn redeliver(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) -> bool {
         let queue = Arc::clone(self.queue_name(self.job(generation).queue));
         if !self.take_fault(&queue, Fault::Redeliver) {
             return false;
         }
         self.record_timeline(generation, JobState::Waiting, now, Some(REDELIVERY_MESSAGE.to_owned()), None);
         self.release(generation, now);
+        effects.record(generation, now, Transition::Redelivered);
         true
     }
 }

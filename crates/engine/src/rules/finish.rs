@@ -1,6 +1,6 @@
 //! The end of a delivery: completion, failure, retry with backoff, dead letters and retention (docs/protocol.md, "Retries").
 
-use crate::api::effects::Effects;
+use crate::api::effects::{Effects, Transition};
 use crate::api::event::EventKind;
 use crate::api::rejection::Rejection;
 use crate::api::reply::Reply;
@@ -68,7 +68,7 @@ impl Engine {
 
     pub(crate) fn ack(&mut self, now: Timestamp, ack: Ack, effects: &mut Effects) -> Result<Reply, Rejection> {
         match self.delivery_status(&ack.id, ack.token.as_deref())? {
-            DeliveryStatus::Current(generation) if self.has_faults() && self.redeliver(generation, now) => {
+            DeliveryStatus::Current(generation) if self.has_faults() && self.redeliver(generation, now, effects) => {
                 Ok(Reply::Ok)
             }
             DeliveryStatus::Current(generation) if self.has_faults() && self.inject_stall(generation, now, effects) => {
@@ -135,12 +135,15 @@ impl Engine {
         };
         let job = self.job_mut(generation);
         let limit = job.spec.rare.as_ref().and_then(|rare| rare.stack_trace_limit).unwrap_or(STACK_TRACE_LIMIT_DEFAULT);
-        if !fail.stack.is_empty() {
-            let lines = fail.stack.into_iter().take(limit as usize);
-            job.rare_mut().stacktrace = lines.map(|line| truncate(line, STACK_LINE_BYTES_MAX)).collect();
+        let has_stack = !fail.stack.is_empty();
+        let stack: Vec<String> =
+            fail.stack.into_iter().take(limit as usize).map(|line| truncate(line, STACK_LINE_BYTES_MAX)).collect();
+        if has_stack {
+            job.rare_mut().stacktrace.clone_from(&stack);
         }
         let remove = fail.remove || job.spec.remove_on_fail;
         let error = fail.error.map(|error| truncate(error, TEXT_BYTES_MAX));
+        effects.record(generation, now, Transition::Error { message: error.clone().unwrap_or_default(), stack });
         self.attempt_failed(generation, now, error, FailureReason::ExplicitFail, fail.unrecoverable, remove, effects);
         Ok(Reply::Ok)
     }
@@ -162,8 +165,9 @@ impl Engine {
             let fields = [("jobId", (&job.id).into()), ("queue", queue.into()), ("timeout", timeout.into())];
             effects.notify(now, "job:timeout", fields);
         }
-        let error = Some("Job timeout exceeded".to_owned());
-        self.attempt_failed(generation, now, error, FailureReason::Timeout, false, remove, effects);
+        let message = "Job timeout exceeded".to_owned();
+        effects.record(generation, now, Transition::Error { message: message.clone(), stack: Vec::new() });
+        self.attempt_failed(generation, now, Some(message), FailureReason::Timeout, false, remove, effects);
     }
 
     /// Counts a failed attempt, then schedules a retry or fails the job permanently.
@@ -200,7 +204,7 @@ impl Engine {
         self.record_timeline(generation, JobState::Failed, now, error, Some(attempts));
         self.release_key_on_retry(generation, FreedBy::AttemptFailed, now);
         self.retry_later(generation, now);
-        effects.record_attempt_event(self.job(generation), now);
+        effects.record_requeue(self.job(generation), now);
         self.emit(effects, queue, Some(&id), now, EventKind::Retried);
     }
 
@@ -267,7 +271,7 @@ impl Engine {
         let job = self.job_mut(generation);
         job.state = StoredState::Failed;
         effects.finished.push(outcome_of(job, now));
-        effects.record_attempt_event(job, now);
+        effects.record(generation, now, Transition::Failed { error: error.clone() });
         let next_retry_at = dlq.next_retry_at(job.rare().and_then(|rare| rare.auto_retries), now);
         let expires_at = dlq.expires_at(now);
         let rare = job.rare_mut();
@@ -302,7 +306,7 @@ impl Engine {
         let job = self.job_mut(generation);
         job.state = StoredState::Completed;
         effects.finished.push(outcome_of(job, now));
-        effects.record_attempt_event(job, now);
+        effects.record(generation, now, Transition::Completed { result: ack.result.clone() });
         job.completed_at = Some(now);
         job.progress = 100.0;
         let earlier = std::mem::replace(&mut job.result, Blob::from(ack.result.clone()));
@@ -436,6 +440,7 @@ impl Engine {
 
     /// Recovers a job that was active when the broker stopped. Counts an attempt and a stall, then retries the job or fails it.
     pub(crate) fn recover_active(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
+        effects.record(generation, now, Transition::Stalled);
         if self.drop_lost(generation, now, effects) {
             return;
         }
@@ -453,7 +458,7 @@ impl Engine {
         } else {
             self.record_attempt(generation, now, FailureReason::Stalled, Some("broker restarted".to_owned()));
             self.retry_later(generation, now);
-            effects.record_attempt_event(self.job(generation), now);
+            effects.record_requeue(self.job(generation), now);
             return;
         };
         self.fail_permanently(

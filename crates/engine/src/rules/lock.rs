@@ -1,6 +1,6 @@
 //! Locks: token checks, renewal, and the sweep that finds expired locks and stalled jobs (docs/protocol.md, "Locks").
 
-use crate::api::effects::Effects;
+use crate::api::effects::{Effects, Transition};
 use crate::api::event::EventKind;
 use crate::api::rejection::Rejection;
 use crate::api::reply::Reply;
@@ -125,6 +125,7 @@ impl Engine {
     /// Handles an expired lock, which uses one attempt and one stall. The job returns to its previous position immediately and keeps its
     /// key, or fails permanently if it has reached either limit.
     pub(crate) fn lose_lock(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
+        effects.record(generation, now, Transition::Stalled);
         if self.drop_lost(generation, now, effects) {
             return;
         }
@@ -160,6 +161,7 @@ impl Engine {
         self.record_attempt(generation, now, FailureReason::Stalled, Some("Lock expired".to_owned()));
         self.release_key_on_retry(generation, FreedBy::Stalled, now);
         self.release(generation, now);
+        effects.record_requeue(self.job(generation), now);
         self.job_mut(generation).rare_mut().late_token = lock.map(|lock| lock.token);
     }
 
@@ -188,6 +190,7 @@ impl Engine {
     }
 
     fn stalled(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
+        effects.record(generation, now, Transition::Stalled);
         if self.drop_lost(generation, now, effects) {
             return;
         }
@@ -208,7 +211,7 @@ impl Engine {
             self.record_timeline(generation, JobState::Failed, now, Some("stalled".to_owned()), Some(attempts));
             self.release_key_on_retry(generation, FreedBy::Stalled, now);
             self.retry_later(generation, now);
-            effects.record_attempt_event(self.job(generation), now);
+            effects.record_requeue(self.job(generation), now);
             self.job_mut(generation).rare_mut().late_token = token;
             return;
         }

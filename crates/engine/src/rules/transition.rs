@@ -152,7 +152,9 @@ impl Engine {
         if job.as_ref().is_some_and(|job| job.dedup_key.is_some()) {
             self.persist_orphaned_key(generation);
         }
-        let has_result = job.is_some_and(|job| !matches!(job.result, Blob::Absent));
+        let has_result = job.as_ref().is_some_and(|job| !matches!(job.result, Blob::Absent));
+        let logs = job.and_then(|job| job.extra.rare).map(|rare| rare.logs).unwrap_or_default();
+        self.removed_jobs.push((generation, now, logs));
         self.dirty.job_deleted(generation, keep_result, has_result);
     }
 

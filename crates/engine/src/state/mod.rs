@@ -28,6 +28,7 @@ use crate::collections::ranked_set::RankedSet;
 use crate::collections::seeded_hash::SeededHasher;
 use crate::model::fault::{Fault, FaultCount};
 use crate::model::ids::{ConnId, Generation, JobId, QueueId};
+use crate::model::job::LogLine;
 use crate::model::key::DedupWindow;
 use crate::model::rule_set::RuleSet;
 use crate::state::changed_rows::Dirty;
@@ -120,6 +121,8 @@ pub struct Engine {
     pub(crate) retained_results: FxHashMap<Generation, RetainedResult>,
     /// Failures in this step that have not yet been propagated to parents.
     pub(crate) failed_children: VecDeque<FailedChild>,
+    /// The jobs that this step has removed, with their log lines, until the step reports them.
+    pub(crate) removed_jobs: Vec<(Generation, Timestamp, Vec<LogLine>)>,
     /// Active jobs, keyed by the connection that pulled them.
     pub(crate) delivered: FxHashMap<ConnId, RankedSet<Generation>>,
     pub(crate) delivered_lists: DeliveredLists,

@@ -7,6 +7,7 @@ use crate::rows::job::JobFacts;
 use crate::rows::key::KeyFacts;
 use crate::rows::values::{Data, Id, Queue};
 use crate::text::decision::{logged_remote_sentence, short_remote_sentence, traced_facts};
+use crate::text::record::end_view;
 use crate::text::words::decision_code;
 use onceover_backend::{Add, Content, Decision, Job, JobState, Key, KeyKind as BackendKind, Owner};
 use onceover_engine::model::key::DecisionCode;
@@ -78,7 +79,7 @@ pub fn add_facts<'a>(seq: u64, add: &'a Add, queue: Queue<'a>, now: i64) -> AddF
         queue: Some(queue),
         name: add.name.as_deref(),
         key: add.key.as_deref(),
-        requested_id: add.requested_id.as_ref().or(duplicate_id).map(|id| Id::Text(id)),
+        requested_id: add.requested_id.as_ref().or(duplicate_id).or(add.unused_id.as_ref()).map(|id| Id::Text(id)),
         job: add.job.as_ref().map(|id| Id::Remote { queue, id }),
         decision: decision_code(&add.decision),
         is_late: add.is_late(),
@@ -115,5 +116,5 @@ pub fn add_row<C: Fn() -> Option<String>>(facts: &AddFacts<'_, C>, add: &Add) ->
     let add = Add { data: None, existing_data: None, ..add.clone() };
     let (why, short) = (logged_remote_sentence(&add), short_remote_sentence(&add));
     let row = facts.row(why, short, if may_lack_key { IdKind::Unknown } else { IdKind::None });
-    AddRow { facts: notes, warn, ..row }
+    AddRow { facts: notes, warn, end: add.trace.end.as_deref().map(end_view), ..row }
 }

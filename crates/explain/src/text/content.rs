@@ -1,5 +1,6 @@
 //! Describes values and rows that a backend did not load.
 
+use crate::text::record::gaps_note;
 use crate::text::words::{plural, visible};
 use onceover_backend::{Content, JobState, Omission, format_bytes};
 use std::borrow::Cow;
@@ -60,6 +61,7 @@ pub fn omission_note(omission: &Omission, noun: &str) -> String {
             if *queues == 1 { ":" } else { ", including" },
             example = visible(example),
         ),
+        Omission::LogGaps(gaps) => gaps_note(gaps).unwrap_or_default(),
         Omission::Outdated => "It was read from a replica whose data may be out of date.".to_owned(),
         Omission::WrongType { name, found } => format!(
             "Skipped the Redis key `{}`, which has the wrong type{}. A job ID or queue name may collide with that name.",

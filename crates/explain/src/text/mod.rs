@@ -12,6 +12,7 @@ pub mod options;
 pub mod plan;
 pub mod queue;
 pub mod queue_health;
+pub mod record;
 pub mod rule;
 pub mod schedule;
 pub mod shell;

@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 
 pub const KEYS_QUERY: &[&str] = &["queue", "after", "offset", "limit", "system"];
-pub const ADDS_QUERY: &[&str] = &["queue", "after", "before", "limit", "system"];
+pub const ADDS_QUERY: &[&str] = &["queue", "after", "before", "limit", "system", "removed", "jobId"];
 pub const RELEASE_QUERY: &[&str] = &["owner"];
 /// The page size of a key list that includes BullMQ queues.
 const KEYS_DEFAULT: usize = 100;
@@ -170,6 +170,11 @@ pub async fn list_adds(State(rest): State<Arc<Rest>>, uri: Uri) -> Result<Respon
     check_query(&uri, ADDS_QUERY)?;
     let ascending = query(&uri).any(|(name, _)| name == "after");
     let mut call = typed_query("ListAdds", &uri, ADDS_QUERY).json("asc", &ascending.into());
+    match systems::value(&uri, "removed").as_deref() {
+        Some(value @ ("true" | "false")) => call = call.json("removed", &(value == "true").into()),
+        Some(_) => return Err(reject(StatusCode::BAD_REQUEST, "removed must be true or false")),
+        None => {}
+    }
     if systems::read(&uri, systems::value(&uri, "queue").as_deref())? == Systems::All {
         call = call.text("system", "all");
     }

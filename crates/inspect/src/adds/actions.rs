@@ -60,7 +60,11 @@ pub async fn send_add(broker: &BrokerHandle, new_add: &NewAdd, replaces: Option<
 pub async fn clear_log(broker: &BrokerHandle) -> Outcome {
     broker.clear_log().map_err(|error| broker_error(broker, &error))?;
     // The core handles messages in order, so this read completes after the log is cleared.
-    read_core(broker, |_| done("Cleared the add log. Jobs and keys were not changed.".to_owned())).await
+    let mut message = "Cleared the add log. Jobs and keys were not changed.".to_owned();
+    if read_core(broker, |core| core.storage.file().is_some() && core.add_log.is_erasing()).await? {
+        message += " The entries stay in the database until it can be written again.";
+    }
+    Ok(done(message))
 }
 
 async fn push(broker: &BrokerHandle, add: Add, replay_of: Option<u64>) -> Outcome {

@@ -3,7 +3,7 @@
 use crate::query::data::job_data;
 use onceover_backend::Content;
 use onceover_broker::CoreView;
-use onceover_broker::observe::add_log::{AddEntry, AddLog};
+use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::observe::scripted::ScriptedAdd;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Blob;
@@ -28,8 +28,6 @@ const LOST_CHARS_MAX: usize = 48;
 const KEPT_CHARS_MAX: usize = 24;
 /// An empty MessagePack map, used in place of a missing payload.
 const EMPTY_MAP: [u8; 1] = [0x80];
-/// Log entries that one search for the add that created a job may visit.
-const CREATION_SEARCH_MAX: usize = 10_000;
 
 /// Returns the job whose payload has to be loaded to describe what the add lost, if the add's payload is small enough to compare.
 pub fn comparable_owner(entry: &AddEntry) -> Option<Generation> {
@@ -51,29 +49,9 @@ pub fn owner_payload(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
     let data = match core.engine.job_by_generation(job).map(|job| &job.data) {
         Some(Blob::InMemory(_) | Blob::OnDisk) => return job_data(core, job),
         Some(Blob::Absent) => None,
-        None => creating_add(core.add_log, job).filter(|entry| !entry.is_truncated())?.decided()?.add.data.clone(),
+        None => core.add_log.creator(job).filter(|entry| !entry.is_truncated())?.decided()?.add.data.clone(),
     };
     Some(data.unwrap_or_else(|| Payload::from(EMPTY_MAP)))
-}
-
-/// Finds the add that created a job by binary search, since generations increase with sequence numbers.
-fn creating_add(log: &AddLog, job: Generation) -> Option<&AddEntry> {
-    let created = |entry: &AddEntry| {
-        let decision = &entry.decided()?.decision;
-        decision.generation.filter(|_| decision.code.outcome() == Outcome::Created)
-    };
-    let (mut low, mut high, mut visited) = (log.oldest_seq()?, log.newest_seq() + 1, 0);
-    while low < high && visited < CREATION_SEARCH_MAX {
-        let middle = low.midpoint(high);
-        let lower_half = log.before(middle + 1).take_while(|entry| entry.seq >= low);
-        let mut lower_half = lower_half.take(CREATION_SEARCH_MAX - visited).inspect(|_| visited += 1);
-        match lower_half.find_map(|entry| Some((entry, created(entry)?))) {
-            Some((entry, found)) if found == job => return Some(entry),
-            Some((entry, found)) if found > job => high = entry.seq,
-            Some(_) | None => low = middle + 1,
-        }
-    }
-    None
 }
 
 /// Describes what an add lost, or returns `None` if it lost nothing. Falls back to a preview of the discarded payload

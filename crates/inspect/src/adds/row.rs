@@ -18,6 +18,7 @@ use onceover_explain::rows::add::{AddFacts, explain_invalid_add};
 use onceover_explain::rows::remote::add_row;
 use onceover_explain::rows::values::{Data, Id, Queue, payload_text};
 use onceover_explain::text::options::requested;
+use onceover_explain::text::record::end_view;
 use onceover_explain::text::{decision, words};
 use std::cell::Cell;
 
@@ -98,6 +99,7 @@ pub fn row(entry: &AddEntry) -> AddRow {
             .collect(),
         bulk: record.bulk.filter(|(_, total)| *total > 1).map(|(index, total)| BulkPosition { index, total }),
         fault: entry.fault().map(|fault| fault.as_str().to_owned()),
+        end: entry.record.as_ref().and_then(|record| record.end()).as_ref().map(end_view),
         ..row
     }
 }

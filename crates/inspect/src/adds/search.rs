@@ -7,6 +7,7 @@
 use crate::adds::lost;
 use crate::adds::row::{facts, short_row};
 use crate::query::core_access::run_search;
+use crate::server::combine::join_notes;
 use onceover_broker::observe::add_log::{AddEntry, AddLog, Category, Group};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::Generation;
@@ -18,6 +19,7 @@ use onceover_explain::api::view::{AddCounts, AddGroup, AddRow, AddsPage, ApiErro
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::limits::{LOG_STEP_MAX, PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
 use onceover_explain::rows::add::{Field, build_filter};
+use onceover_explain::text::record::gaps_note;
 use onceover_explain::text::words::count;
 use std::cell::Cell;
 use std::collections::HashMap;
@@ -118,7 +120,7 @@ struct Results {
     matched: u64,
     scanned: u64,
     counts: AddCounts,
-    has_gaps: bool,
+    gap: Option<String>,
 }
 
 impl Search {
@@ -253,7 +255,7 @@ impl Search {
             // A grouped query can count only the adds scanned so far.
             hidden: if self.query.grouped { results.scanned.min(all) } else { all }.saturating_sub(results.matched),
             counts: results.counts,
-            gap: results.has_gaps.then(|| "Older adds without a key or job ID are not kept.".to_owned()),
+            gap: results.gap,
             note: resume.map(|resume| format!("Searched {} of {} adds.", count(resume.scanned.min(all)), count(all))),
         }
     }
@@ -280,7 +282,10 @@ impl Results {
             newest_seq: core.add_log.newest_seq(),
             matched: query.after.map_or(0, |after| after.matched),
             scanned: query.after.map_or(0, |after| after.scanned),
-            has_gaps: core.add_log.has_gaps(),
+            gap: join_notes([
+                gaps_note(core.add_log.gaps()),
+                core.add_log.has_gaps().then(|| "Older adds without a key or job ID are not kept.".to_owned()),
+            ]),
             counts: AddCounts {
                 all: core.add_log.len() as u64,
                 collapsed: marked(Category::Deduplicated),
@@ -300,7 +305,7 @@ impl Results {
         let since = query.since.unwrap_or(u64::MAX);
         let Some(mark) = query.mark else {
             self.matched = self.counts.all;
-            self.newer = activity.newest_seq().saturating_sub(since).min(self.matched);
+            self.newer = activity.count_after(since) as u64;
             self.entries.extend(activity.before(after).take(query.limit).cloned());
             self.set_next_cursor(self.entries.last().is_some_and(|last| activity.before(last.seq).next().is_some()));
             return;

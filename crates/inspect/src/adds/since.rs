@@ -8,12 +8,13 @@ use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{DecisionCode, FreedBy, Outcome};
 use onceover_explain::text::decision::{OVERWRITTEN, became};
 use onceover_explain::text::queue_health::PAUSED;
+use onceover_explain::text::record::end_sentence;
 use onceover_explain::text::words::short_id;
 
 /// Returns `None` if nothing has changed and the job is not held up by a pause.
 pub fn changes(core: &CoreView<'_>, seq: u64, record: &AddRecord) -> Option<String> {
     deferred_outcome(core, seq, record).or_else(|| {
-        let sentences = [job_change(core, record), key_change(core, record), pause(core, record)];
+        let sentences = [job_change(core, seq, record), key_change(core, record), pause(core, record)];
         sentences.into_iter().flatten().reduce(|text, next| format!("{text} {next}"))
     })
 }
@@ -46,7 +47,11 @@ fn pause(core: &CoreView<'_>, record: &AddRecord) -> Option<String> {
     core.engine.queues().iter().any(|queue| queue.paused && queue.name == job.spec.queue).then(|| PAUSED.to_owned())
 }
 
-fn job_change(core: &CoreView<'_>, record: &AddRecord) -> Option<String> {
+fn job_change(core: &CoreView<'_>, seq: u64, record: &AddRecord) -> Option<String> {
+    let end = core.add_log.get(seq).and_then(|entry| entry.record.as_ref()?.end());
+    if let Some(end) = end.filter(|end| end.is_removed) {
+        return Some(end_sentence(&end));
+    }
     let decision = &record.decision;
     let then = match decision.owner.as_ref().filter(|owner| Some(owner.generation) == decision.generation) {
         Some(owner) => owner.state,

@@ -32,6 +32,10 @@ pub async fn view(server: &LocalServer, query: HotspotsQuery) -> Result<Hotspots
     while let Some(cursor) = next {
         (hotspots, next) = read_core(broker, move |core| scan_adds(hotspots, core, cursor)).await?;
     }
+    let mut next = Some(u64::MAX);
+    while let Some(cursor) = next {
+        (hotspots, next) = read_core(broker, move |core| scan_removed(hotspots, core, cursor)).await?;
+    }
     Ok(hotspots.view())
 }
 
@@ -57,6 +61,27 @@ fn scan_jobs(mut hotspots: Hotspots, core: &CoreView<'_>, query: JobsQuery) -> (
         ScanAction::Skip
     });
     (hotspots, page.next.map(|next| JobsQuery { after: Some(next), ..query }))
+}
+
+/// Scans one batch of removed jobs and returns the cursor for the next batch.
+fn scan_removed(mut hotspots: Hotspots, core: &CoreView<'_>, cursor: u64) -> (Hotspots, Option<u64>) {
+    let mut last = None;
+    for entry in core.add_log.removed_before(cursor).take(LOG_STEP_MAX) {
+        last = Some(entry.seq);
+        if let Some(record) = &entry.record
+            && let Some(finished_at) = record.finished_at
+        {
+            hotspots.record_job(&FinishedJob {
+                queue: entry.queue().unwrap_or_default(),
+                name: entry.name().unwrap_or_default(),
+                started_at: record.runs.last().map(|run| run.started_at),
+                finished_at,
+                failed: record.state == onceover_backend::JobState::Failed,
+                error: record.last_error(),
+            });
+        }
+    }
+    (hotspots, last)
 }
 
 /// Scans one batch of deduplicated adds and returns the cursor for the next batch.

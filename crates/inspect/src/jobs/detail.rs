@@ -8,7 +8,8 @@ use crate::jobs::row::row;
 use crate::query::core_access::read_core;
 use crate::query::data::job_data;
 use crate::query::key_alerts::KeyInspector;
-use onceover_broker::observe::add_log::AddEntry;
+
+use onceover_backend::record::RunOutcome;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::fault::Fault;
 use onceover_engine::model::ids::JobId;
@@ -17,7 +18,7 @@ use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState;
 use onceover_explain::api::request::JobPart;
 use onceover_explain::api::result::not_found;
-use onceover_explain::api::view::{ApiError, JobDetail, LogLine, Text, TimeEntry, TimelineEntry};
+use onceover_explain::api::view::{ApiError, JobDetail, JobError, LogLine, Text, TimeEntry, TimelineEntry};
 use onceover_explain::payload;
 use onceover_explain::query::job_errors::{attempt_errors, finish_time};
 use onceover_explain::query::limits::{JOB_ADDS_MAX, LOG_SCAN_MAX, TEXT_BYTES_MAX};
@@ -58,12 +59,12 @@ fn find(core: &CoreView<'_>, id: &str) -> Option<JobDetail> {
         family: family(core, job),
         generation: job.generation.0,
         data_mark: data_version(job),
-        add_seq: creating_add(core, job).map(|entry| entry.seq),
+        add_seq: core.add_log.creator(job.generation).map(|entry| entry.seq),
         progress: progress(job),
         raw: truncated_record(core, job, data.as_deref(), result.as_deref()),
         data: data.as_deref().map_or_else(empty_text, |data| payload_text(data, data.len())),
         result: result.as_deref().map(|result| payload_text(result, result.len())),
-        errors: attempt_errors(job),
+        errors: errors(core, job),
         timeline: timeline(core, job),
         logs: job.rare().map_or_else(Vec::new, |rare| rare.logs.iter().map(log_line).collect()),
         not_loaded: Vec::new(),
@@ -102,6 +103,24 @@ fn truncated_record(core: &CoreView<'_>, job: &Job, data: Option<&[u8]>, result:
     let stored_bytes = data.map_or(0, <[u8]>::len) + result.map_or(0, <[u8]>::len);
     let bytes = if complete { text.len() } else { stored_bytes.max(text.len()) };
     Text { text, bytes: bytes as u64, complete }
+}
+
+/// Adds the stack traces of earlier attempts, which only the add log keeps.
+fn errors(core: &CoreView<'_>, job: &Job) -> Vec<JobError> {
+    let mut errors = attempt_errors(job);
+    let Some(record) = core.add_log.creator(job.generation).and_then(|entry| entry.record.as_ref()) else {
+        return errors;
+    };
+    let mut failures =
+        record.runs.iter().rev().filter(|run| matches!(run.outcome, RunOutcome::Failed | RunOutcome::Stalled));
+    for error in &mut errors {
+        if let Some(run) = failures.next().filter(|run| run.ended_at == error.at)
+            && (error.stack.is_empty() || run.stack.is_none())
+        {
+            error.stack = run.stack.clone().unwrap_or_default();
+        }
+    }
+    errors
 }
 
 fn empty_text() -> Text {
@@ -187,17 +206,4 @@ fn log_line(line: &onceover_engine::model::job::LogLine) -> LogLine {
 /// Returns an opaque token that lets an edit detect a concurrent change to the payload.
 pub fn data_version(job: &Job) -> String {
     format!("{:016x}", job.fingerprint)
-}
-
-/// Returns the add that created the job, if it is still in the add log.
-pub fn creating_add<'a>(core: &'a CoreView<'_>, job: &Job) -> Option<&'a AddEntry> {
-    // An add that is older than the job cannot have created it.
-    let is_recent = |entry: &&AddEntry| entry.at() >= job.created_at;
-    let mut recent = core.add_log.iter().take(LOG_SCAN_MAX).take_while(is_recent);
-    recent.find(|entry| {
-        let decided = entry.decided().map(|record| &record.decision);
-        decided.is_some_and(|decision| {
-            decision.generation == Some(job.generation) && !words::is_deduplicated(decision.code)
-        })
-    })
 }

@@ -1,59 +1,111 @@
-//! Splits a job's lifecycle into spans: delays, waits, attempts and backoffs.
+//! Splits a job's lifecycle into spans: delays, waits, runs and backoffs.
 
+use onceover_backend::record::{Run, RunOutcome};
 use onceover_broker::CoreView;
-use onceover_engine::model::job::{Job, TimelineEntry};
+use onceover_broker::observe::job_record::Worker;
+use onceover_engine::model::job::{FailureReason, Job, TimelineEntry};
 use onceover_engine::model::job_state::JobState as State;
 use onceover_engine::model::limits::TIMELINE_MAX;
 use onceover_explain::api::view::{JobState, LifeSpan};
 use onceover_explain::query::job_errors::finish_time;
-use onceover_explain::rows::lifecycle::{attempt_outcome, split_at_due, wait_span};
-use onceover_explain::text::words::state_view;
+use onceover_explain::rows::lifecycle::{Present, run_spans, span, split_at_due, unrecorded_span, wait_span};
+use onceover_explain::text::words::backend_state;
 
+/// Uses the runs in the add log, or else the job's own timeline, which is shorter and has no stack traces.
 pub fn life_spans(core: &CoreView<'_>, job: &Job) -> Vec<LifeSpan> {
-    let (steps, mut spans) = (job.timeline(), Vec::new());
+    let steps = job.timeline();
+    let record = core
+        .add_log
+        .creator(job.generation)
+        .and_then(|entry| entry.record.as_ref())
+        .filter(|record| !record.runs.is_empty());
+    let omitted_runs = record.map_or(0, |record| record.omitted_runs);
+    let runs: Vec<Run> = match record {
+        Some(record) => record.runs.iter().map(|run| run.labeled(|worker| label(core, worker))).collect(),
+        None => (0..steps.len()).filter_map(|index| timeline_run(core, job, &steps[index..])).collect(),
+    };
+    let first_step = steps.iter().find(|step| step.state == State::Active).map(|step| step.at.0);
+    let mut spans = match runs.first() {
+        Some(run) if first_step != Some(run.started_at) => {
+            vec![unrecorded_span(job.created_at.0, Some(run.started_at))]
+        }
+        _ => first_waits(core, job, &steps),
+    };
+    let state = backend_state(Some(job.state_name(core.now)));
+    let runs_at = job.is_live().then_some(job.run_at.0);
+    let is_cut = record.is_none() && steps.len() == TIMELINE_MAX;
+    let present = Present {
+        state: if is_cut { onceover_backend::JobState::Gone } else { state },
+        runs_at,
+        removed_at: None,
+        now: core.now.0,
+    };
+    spans.extend(run_spans(&runs, omitted_runs, &present));
+    if let Some(last) = steps.last().filter(|_| is_cut) {
+        spans.push(span(
+            last.at.0,
+            (!job.is_live()).then(|| finish_time(job).0),
+            JobState::Waiting,
+            "Later steps were not recorded",
+        ));
+    }
+    spans
+}
+
+/// Returns the spans before the first run.
+fn first_waits(core: &CoreView<'_>, job: &Job, steps: &[TimelineEntry]) -> Vec<LifeSpan> {
+    let mut spans = Vec::new();
     for (index, step) in steps.iter().enumerate() {
-        let next = steps.get(index + 1);
-        let (from, to) = (step.at.0, next.map(|next| next.at.0));
-        let span = |state, text: &str| LifeSpan { from, to, state, text: text.to_owned(), worker: None };
+        let from = step.at.0;
+        let to = steps.get(index + 1).map(|next| next.at.0);
         // The due time is known only for the first and the last wait.
-        let due = if index == 0 && next.is_some() { step.at.plus(job.spec.delay) } else { job.run_at };
-        match (step.state, step.attempt) {
-            _ if index + 1 == TIMELINE_MAX => {
-                let to = (!job.is_live()).then(|| finish_time(job).0);
-                spans.push(LifeSpan { to, ..span(JobState::Waiting, "Later steps were not recorded") });
+        let due = if index == 0 && to.is_some() { step.at.plus(job.spec.delay) } else { job.run_at };
+        match step.state {
+            State::Active => break,
+            State::Completed | State::Failed if to.is_none_or(|to| to == from) => {}
+            State::Completed | State::Failed => {
+                spans.push(span(from, to, JobState::Waiting, "Finished, later retried"))
             }
-            (State::Active, _) => spans.push(attempt_span(core, job, step, next)),
-            (State::Completed | State::Failed, _) if to.is_none_or(|to| to == from) => {}
-            (State::Completed | State::Failed, _) => spans.push(span(JobState::Waiting, "Finished, later retried")),
-            (State::WaitingChildren, _) if to.is_none() => {
-                spans.push(span(JobState::WaitingChildren, "Waiting for other jobs"));
+            State::WaitingChildren if to.is_none() => {
+                spans.push(span(from, to, JobState::WaitingChildren, "Waiting for other jobs"))
             }
-            (State::WaitingChildren, _) => spans.push(span(JobState::WaitingChildren, "Waited for other jobs")),
-            (State::Delayed, _) => spans.extend(split_at_due(span(JobState::Delayed, "Delayed"), due.0, core.now.0)),
-            (_, Some(attempt)) if due > step.at => {
-                let backoff = span(JobState::Delayed, &format!("Backoff before attempt {attempt}"));
-                spans.extend(split_at_due(backoff, due.0, core.now.0));
+            State::WaitingChildren => spans.push(span(from, to, JobState::WaitingChildren, "Waited for other jobs")),
+            State::Delayed => {
+                spans.extend(split_at_due(span(from, to, JobState::Delayed, "Delayed"), due.0, core.now.0))
             }
-            (State::Waiting | State::Prioritized, _) => spans.push(wait_span(from, to)),
+            State::Waiting | State::Prioritized => spans.push(wait_span(from, to)),
         }
     }
     spans
 }
 
-fn attempt_span(core: &CoreView<'_>, job: &Job, step: &TimelineEntry, next: Option<&TimelineEntry>) -> LifeSpan {
-    // A stall or an expired lock has no timeline entry, so its error comes from the failed attempts.
+/// Returns the run that the first step starts, if it does.
+fn timeline_run(core: &CoreView<'_>, job: &Job, steps: &[TimelineEntry]) -> Option<Run> {
+    let start = steps.first().filter(|step| step.state == State::Active)?;
+    let worker = start.worker.clone().map(|name| label(core, &Worker { name: Some(name), client: None }));
+    let run = Run::started(start.at.0, worker);
+    // An expired lock has no timeline entry.
     let mut failures = job.rare().into_iter().flat_map(|rare| &rare.failed_attempts);
-    let interrupted = failures
-        .find(|failure| failure.started_at == Some(step.at) && next.is_some_and(|next| next.at == failure.failed_at));
-    let error = next.and_then(|next| next.error.as_deref()).or_else(|| interrupted?.error.as_deref());
-    let (state, text) = match next {
-        Some(next) if next.is_redelivery() => {
-            (JobState::Active, "Acknowledged, but redelivered by an injected fault".to_owned())
-        }
-        _ => attempt_outcome(state_view(Some(next.unwrap_or(step).state)), error),
+    if let Some(stall) =
+        failures.find(|failure| failure.started_at == Some(start.at) && failure.reason == FailureReason::Stalled)
+    {
+        return Some(Run { ended_at: Some(stall.failed_at.0), outcome: RunOutcome::Stalled, ..run });
+    }
+    let Some(end) = steps.get(1).filter(|next| next.state != State::Active) else { return Some(run) };
+    let outcome = match end.state {
+        _ if end.is_redelivery() => RunOutcome::Redelivered,
+        State::Completed => RunOutcome::Completed,
+        State::Failed => RunOutcome::Failed,
+        _ => RunOutcome::Requeued,
     };
-    let worker = step.worker.as_deref().map(|owner| {
-        core.engine.workers().find(|worker| worker.worker_id == owner).map_or(owner, |worker| &worker.name).to_owned()
-    });
-    LifeSpan { from: step.at.0, to: next.map(|next| next.at.0), state, text, worker }
+    // Only an automatic retry has an attempt number.
+    let is_final =
+        matches!(end.state, State::Completed | State::Failed) && steps.get(2).is_none_or(|next| next.attempt.is_none());
+    Some(Run { ended_at: Some(end.at.0), outcome, error: end.error.clone(), is_final, ..run })
+}
+
+/// Prefers the name under which the worker has registered.
+fn label(core: &CoreView<'_>, worker: &Worker) -> String {
+    let registered = core.engine.workers().find(|other| worker.name.as_deref() == Some(&other.worker_id));
+    registered.map_or_else(|| worker.label(), |registered| registered.name.clone())
 }

@@ -7,4 +7,5 @@ mod family;
 pub(crate) mod flow;
 pub(crate) mod lifecycle;
 mod record;
+pub(crate) mod removed;
 pub(crate) mod row;

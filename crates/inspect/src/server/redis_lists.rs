@@ -1,9 +1,10 @@
 //! Reads all adds, keys or jobs on the local broker's Redis port, as JSON for the testing routes (docs/http.md, "Lists").
 
 use super::LocalServer;
+use onceover_backend::record::RecordedJob;
 use onceover_backend::{
     Add, Backend, Content, Error, ErrorKind, Job, JobField, JobState, JobsQuery, Key, KeyKind, Omission, Pages,
-    QueueIdentity, QueueName, Result,
+    QueueIdentity, QueueName, QueueSystem, Result,
 };
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_explain::text::content::incomplete_note;
@@ -88,6 +89,31 @@ impl<'a> RedisLists<'a> {
         Ok(rows)
     }
 
+    /// Lists the removed jobs of every library that the add log has.
+    ///
+    /// # Errors
+    /// The broker has stopped.
+    pub async fn removed_jobs(&self) -> Result<Vec<Value>> {
+        let ids = self
+            .named_queues()
+            .await
+            .map(|queues| Vec::from_iter(queues.iter().map(|queue| queue.local_id().into_owned())));
+        let entries = self.server.broker().view(|core| Vec::from_iter(core.add_log.removed_before(u64::MAX).cloned()));
+        let entries = entries.await.map_err(|error| Error::new(ErrorKind::Other, error.to_string()))?;
+        let is_wanted = |job: &RecordedJob| {
+            self.queue.is_none_or(|queue| {
+                QueueSystem::selects(queue, &job.queue) || ids.iter().flatten().any(|id| *id == job.queue)
+            })
+        };
+        Ok(entries
+            .iter()
+            .rev()
+            .filter_map(AddEntry::recorded_job)
+            .filter(is_wanted)
+            .map(|job| record_row(&job))
+            .collect())
+    }
+
     /// Returns the queues that the test has named, or `None` for all.
     async fn named_queues(&self) -> Option<Vec<QueueIdentity>> {
         let name = self.queue?.to_owned();
@@ -163,6 +189,8 @@ pub(crate) fn add_row(add: &Add) -> Value {
                 .filter(|options| !options.unknown.is_empty())
                 .map(|options| json!(options.unknown)),
         ),
+        ("end", add.trace.end.as_ref().map(|end| json!(end))),
+        ("overwrittenData", parse(add.trace.overwritten.as_ref().map(|job| &job.data))),
         ("fault", add.fault.as_deref().map(Value::from)),
         ("payloadDiscarded", add.is_payload_discarded.then_some(Value::Bool(true))),
     ];
@@ -184,6 +212,21 @@ pub(crate) fn key_row(key: &Key) -> Option<Value> {
         "hits": key.duplicates.as_ref().map(|duplicates| duplicates.count),
         "stuck": key.is_stuck(),
     }))
+}
+
+/// Returns the fields of any job, and those that only a record has.
+pub(crate) fn record_row(recorded: &RecordedJob) -> Value {
+    let mut row = job_row(&recorded.to_job(), recorded.result.as_ref());
+    row["queue"] = match QueueSystem::split_local_id(&recorded.queue) {
+        (QueueSystem::Bunqueue, name) => name.into(),
+        (_, name) => QueueName::from_redis_id(name).short().into(),
+    };
+    row["finishedAt"] = recorded.finished_at.into();
+    row["removedAt"] = recorded.removed_at.into();
+    row["logs"] = json!(recorded.logs);
+    row["runs"] = json!(recorded.runs);
+    row["omittedRuns"] = recorded.omitted_runs.into();
+    row
 }
 
 fn job_row(job: &Job, result: Option<&Content>) -> Value {

@@ -108,12 +108,12 @@ impl Executor {
         let state = &mut *self.state();
         state.client().db = db;
         if let Some((prefix, outcome)) = finished.filter(|_| !matches!(reply, Reply::Error(_) | Reply::Integer(..0))) {
-            state.mark_finished(first_event, outcome.failed);
+            state.mark_finished(first_event, outcome.failed, args[3]);
             state.events.push(ScriptEvent::Finished(state.queue_ids.get(db, prefix), outcome));
         }
         let record = match add {
             Some(add) => add.finish(&mut state.keyspace, &reply, state.now, state.libraries.get(id)),
-            None => scheduled_add(&mut state.keyspace, db, keys, args, &reply),
+            None => scheduled_add(&mut state.keyspace, db, (keys, args), &reply, state.script.duplicated_run.take()),
         };
         (reply, record.filter(|_| !state.client().waits_for_storage))
     }
@@ -122,7 +122,7 @@ impl Executor {
     fn run_or_undo(&self, id: &ScriptId, (keys, args): (Args, Args), is_read_only: bool) -> Reply {
         let (savepoint, own_messages, events) = {
             let mut state = self.state();
-            state.script = ScriptRun { is_read_only, has_written: false, recipients: Some(BTreeMap::new()) };
+            state.script = ScriptRun { is_read_only, recipients: Some(BTreeMap::new()), ..ScriptRun::default() };
             (state.keyspace.savepoint(), state.own_messages.len(), state.events.len())
         };
         let result = self.scripts.run(id, keys, args);

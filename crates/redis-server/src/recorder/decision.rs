@@ -1,9 +1,9 @@
 //! Derives an add's decision from what its script wrote. The codes are those of docs/decisions.md.
 
-use super::request::{Request, find_prefix};
+use super::request::Request;
 use super::{Record, content, requested, text};
 use onceover_backend::JobState;
-use onceover_backend::trace::{Expiry, Library};
+use onceover_backend::trace::{Expiry, Library, OverwrittenJob};
 use onceover_broker::observe::scripted::ScriptedAdd;
 use onceover_engine::model::key::DecisionCode as Code;
 use onceover_keyspace::{Bytes, Command, Keyspace, Reply, number};
@@ -21,7 +21,7 @@ impl Data<'_> {
     }
 
     /// Returns a job's state without searching a list, so an active job that has lost its lock counts as waiting.
-    fn job_state(&mut self, prefix: &[u8], id: &[u8]) -> JobState {
+    pub(super) fn job_state(&mut self, prefix: &[u8], id: &[u8]) -> JobState {
         if self.0.kind(self.1, &[prefix, id].concat()).is_none() {
             return JobState::Gone;
         }
@@ -88,6 +88,8 @@ pub(crate) struct PendingAdd<'a> {
     id: Bytes,
     job: Watched,
     owner: Option<Owner>,
+    /// The job that has the counter's next number as its custom ID.
+    in_the_way: Option<Box<OverwrittenJob>>,
 }
 
 impl<'a> PendingAdd<'a> {
@@ -105,7 +107,7 @@ impl<'a> PendingAdd<'a> {
             let counter = counter.and_then(|counter| number::integer(&counter).ok()).unwrap_or(0);
             counter.saturating_add(1).to_string().as_bytes().into()
         } else {
-            request.custom_id.into()
+            Bytes::from(&*request.custom_id)
         };
         let owner = request.key.and_then(|key| {
             let id = data.string(&[b"get", &[prefix, b"de:", key].concat()])?;
@@ -114,7 +116,12 @@ impl<'a> PendingAdd<'a> {
             let ttl = data.read(&[b"pttl", &key.name]);
             Some(Owner { id, ttl, data: data.string(&[b"hget", &job.name, b"data"]), job, key, deferred_add })
         });
-        Some(PendingAdd { job: data.watch(&[prefix, &id]), request, db, id, owner })
+        let job = data.watch(&[prefix, &id]);
+        let in_the_way = (job.existed && request.custom_id.is_empty()).then(|| {
+            let payload = data.string(&[b"hget", &job.name, b"data"]).unwrap_or_default();
+            Box::new(OverwrittenJob { state: data.job_state(prefix, &id), data: content(&payload) })
+        });
+        Some(PendingAdd { request, db, id, job, owner, in_the_way })
     }
 
     /// Returns `None` if the script declined the add before it wrote anything.
@@ -125,7 +132,7 @@ impl<'a> PendingAdd<'a> {
         now: i64,
         library: Option<Library>,
     ) -> Option<Record<'a>> {
-        let PendingAdd { request, db, id, job, owner } = self;
+        let PendingAdd { request, db, id, job, owner, in_the_way } = self;
         let mut data = Data(keyspace, db);
         let (job_name, job, has_custom_id) = (job.name.clone(), data.finish(job), !request.custom_id.is_empty());
         let key_before = owner.as_ref().and_then(|owner| expiry(&owner.ttl, now));
@@ -186,6 +193,7 @@ impl<'a> PendingAdd<'a> {
                 .map(|library| if allows_faults { library } else { Library { newest_feature: None, ..library } }),
             key_before,
             key_after,
+            overwritten: in_the_way.filter(|_| job == Effect::Changed && decision == Some(Code::Created)),
             is_owner_gone: is_by_key && existing_data.is_none(),
             error: error.and_then(|error| text(error.as_bytes())),
             ..describe(&request, existing_data.as_deref())
@@ -223,31 +231,9 @@ fn describe(request: &Request<'_>, existing_data: Option<&[u8]>) -> ScriptedAdd 
     let existing = existing_data.filter(|existing| *existing != request.data).map(content);
     ScriptedAdd {
         key: request.key.and_then(text),
-        custom_id: text(request.custom_id).filter(|id| !id.is_empty()),
+        custom_id: text(&request.custom_id).filter(|id| !id.is_empty()),
         has_children: request.has_children,
         existing_data: existing.filter(|existing| !add.data.as_ref().is_some_and(|data| data.is_same_json(existing))),
         ..add
     }
-}
-
-/// Returns the record of the job that a scheduler's script has created. Such a script returns an ID only if it has created the job.
-pub(crate) fn scheduled_add<'a>(
-    keyspace: &mut Keyspace,
-    db: u8,
-    keys: &[&[u8]],
-    args: &[&'a [u8]],
-    reply: &Reply,
-) -> Option<Record<'a>> {
-    let first = if let Reply::Array(items) = reply { items.first()? } else { reply };
-    let Reply::Bulk(id) = first else { return None };
-    let prefix = id.starts_with(b"repeat:").then(|| find_prefix(keys, args))??;
-    let (mut data, job) = (Data(keyspace, db), [prefix, id].concat());
-    let name = data.string(&[b"hget", &job, b"name"])?;
-    let (payload, options) = (data.string(&[b"hget", &job, b"data"]), data.string(&[b"hget", &job, b"opts"]));
-    let request = requested(Some(&name), payload.as_deref(), &options.unwrap_or_default());
-    Some(Record {
-        prefix,
-        add: ScriptedAdd { decision: Some(Code::Created), job: text(id), ..request },
-        allows_faults: false,
-    })
 }

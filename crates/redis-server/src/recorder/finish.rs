@@ -12,7 +12,7 @@ pub(crate) fn finished_job<'a>(
     keys: &[&'a [u8]],
     args: &[&[u8]],
 ) -> Option<(&'a [u8], JobOutcome)> {
-    let &[id, finished_at, field @ (b"returnvalue" | b"failedReason"), ..] = args else { return None };
+    let &[id, finished_at, field @ (b"returnvalue" | b"failedReason"), _, ..] = args else { return None };
     let prefix = keys.iter().find_map(|key| key.strip_suffix(b"active")).filter(|prefix| prefix.ends_with(b":"))?;
     let command: [&[u8]; 5] = [b"hmget", &[prefix, id].concat(), b"timestamp", b"processedOn", b"opts"];
     let Reply::Array(fields) = Data(keyspace, db).read(&command) else { return None };

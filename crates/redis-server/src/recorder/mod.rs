@@ -9,11 +9,13 @@ mod job_events;
 mod libraries;
 mod page;
 mod request;
+mod schedule;
 
-pub(crate) use decision::{PendingAdd, scheduled_add};
+pub(crate) use decision::PendingAdd;
 pub(crate) use finish::finished_job;
 pub(crate) use libraries::Libraries;
 pub use page::PageRequest;
+pub(crate) use schedule::scheduled_add;
 
 use onceover_backend::{Content, QueueName, QueueSystem};
 use onceover_broker::common::limits::ADD_LOG_PAYLOAD_BYTES_MAX;

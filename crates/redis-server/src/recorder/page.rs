@@ -22,12 +22,19 @@ pub struct PageRequest {
 }
 
 impl PageRequest {
-    /// Returns the numbers of the last evicted add and of the newest one, and the page. Blocks until the core has selected it.
+    /// Returns the numbers of the last evicted add and of the newest one, and the page. Blocks until the core has selected it. Older
+    /// clients accept nothing more, so the log's gaps follow only for `BEFORE 0`, which those clients never send.
     pub(crate) fn read(self, broker: &BrokerHandle) -> Option<Reply> {
-        let (evicted, newest, entries) =
-            broker.read_add_log(move |log| (log.last_evicted_scripted(), log.newest_seq(), self.select(log)))?;
+        let wants_gaps = !self.is_ascending && self.start == 0;
+        let (evicted, newest, entries, gaps) = broker.read_add_log(move |log| {
+            (log.last_evicted_scripted(), log.newest_seq(), self.select(log), log.gaps().to_vec())
+        })?;
         let adds = entries.iter().filter_map(|entry| Some(encode(entry, entry.scripted()?))).collect();
-        Some(Reply::Array(vec![integer(evicted), integer(newest), Reply::Array(adds)]))
+        let mut items = vec![integer(evicted), integer(newest), Reply::Array(adds)];
+        if wants_gaps {
+            items.push(Reply::bulk(serde_json::to_string(&gaps).ok()?));
+        }
+        Some(Reply::Array(items))
     }
 
     fn select(&self, log: &AddLog) -> Vec<AddEntry> {
@@ -68,6 +75,7 @@ fn encode(entry: &AddEntry, add: &ScriptedAdd) -> Reply {
         ("data", add.data.as_ref().map(content)),
         ("options", Some(content(&add.options_json()))),
         ("hasChildren", add.has_children.then(|| Reply::bulk("1"))),
+        ("customId", add.custom_id.as_deref().map(Reply::bulk)),
         ("job", add.job.as_deref().map(Reply::bulk)),
         ("replacedJob", add.replaced_job.as_deref().map(Reply::bulk)),
         ("existingData", add.existing_data.as_ref().map(content)),

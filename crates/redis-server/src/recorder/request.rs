@@ -1,6 +1,8 @@
 //! Recognizes the scripts that add jobs by their arguments.
 
+use onceover_keyspace::number::format_double;
 use onceover_wire::msgpack::{Raw, Value};
+use std::borrow::Cow;
 
 /// The position of the debounce key in the arguments of Bull's script.
 const BULL_KEY_POSITION: usize = 11;
@@ -9,7 +11,7 @@ pub(super) struct Request<'a> {
     /// Such as `bull:mail:`.
     pub(super) prefix: &'a [u8],
     /// Empty if the library chooses the ID.
-    pub(super) custom_id: &'a [u8],
+    pub(super) custom_id: Cow<'a, [u8]>,
     pub(super) name: Option<&'a [u8]>,
     /// The deduplication key, without its prefix.
     pub(super) key: Option<&'a [u8]>,
@@ -41,7 +43,7 @@ impl<'a> Request<'a> {
             keys.first().map(|key| key.strip_suffix(b"id").unwrap_or(key)).filter(|key| key.ends_with(b":"))?;
         Some(Request {
             prefix,
-            custom_id,
+            custom_id: custom_id.into(),
             name: Some(name),
             key: Some(key).filter(|key| !key.is_empty()),
             data,
@@ -54,13 +56,19 @@ impl<'a> Request<'a> {
     fn of_bullmq(keys: &[&[u8]], args: &[&'a [u8]]) -> Option<Request<'a>> {
         let &[packed, data, options, ..] = args else { return None };
         let Value::Array(items) = Raw::parse(packed).ok()?.value() else { return None };
-        let mut items = items.iter().map(|item| if let Value::Str(text) = item.value() { Some(text) } else { None });
-        let (prefix, custom_id, name) = (items.next()??, items.next()??, items.next()?);
+        let mut items = items.iter().map(Raw::value);
+        let prefix = as_bytes(items.next()?)?;
+        let custom_id = match items.next()? {
+            Value::Str(id) => Cow::Borrowed(id),
+            // Some versions send a number, which the script formats.
+            number => Cow::Owned(format_double(number.number()?).into_bytes()),
+        };
+        let name = as_bytes(items.next()?);
         // The position of the key differs between versions. It follows the parent's keys, which can have the same prefix.
         let (mut key, mut has_children) = (None, false);
         // Only a parent's add names this list: among the script's keys, or in older versions among its arguments.
         let is_parent_list = |item: &[u8]| item.strip_prefix(prefix) == Some(b"waiting-children");
-        for item in items.flatten() {
+        for item in items.filter_map(as_bytes) {
             key = deduplication_key(prefix, item).or(key);
             has_children |= is_parent_list(item);
         }
@@ -71,13 +79,17 @@ impl<'a> Request<'a> {
     fn of_bull(args: &[&'a [u8]]) -> Option<Request<'a>> {
         let &[prefix, custom_id, name, data, options, _, _, _, _, b"LPUSH" | b"RPUSH", ..] = args else { return None };
         let key = args.get(BULL_KEY_POSITION).and_then(|key| deduplication_key(prefix, key));
-        Some(Request { prefix, custom_id, name: Some(name), key, data, options, has_children: false })
+        Some(Request { prefix, custom_id: custom_id.into(), name: Some(name), key, data, options, has_children: false })
     }
 }
 
 /// Returns the argument that is the key prefix of a queue whose counter the script may change.
 pub(super) fn find_prefix<'a>(keys: &[&[u8]], args: &[&'a [u8]]) -> Option<&'a [u8]> {
     args.iter().copied().find(|arg| has_counter(keys, arg))
+}
+
+fn as_bytes(value: Value<'_>) -> Option<&[u8]> {
+    if let Value::Str(text) = value { Some(text) } else { None }
 }
 
 fn has_counter(keys: &[&[u8]], prefix: &[u8]) -> bool {

@@ -3,7 +3,7 @@
 use super::fields::Fields;
 use super::{DecodeContext, Result, names};
 use crate::msgpack::{Raw, Value};
-use crate::request::{DecodeError, Monitor, Request, Systems};
+use crate::request::{AddsQuery, DecodeError, Monitor, Request, Systems};
 
 /// The default and maximum number of jobs per state that `DashboardQueue` returns.
 const JOBS_DEFAULT: usize = 10;
@@ -59,14 +59,16 @@ pub fn adds(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
         None => None,
     };
     let number = |name| -> Result<Option<u64>> { Ok(fields.count(name)?.map(|number| number as u64)) };
-    Ok(Request::Monitor(Monitor::Adds {
+    Ok(Request::Monitor(Monitor::Adds(Box::new(AddsQuery {
         queue,
         before: number("before")?,
         after: number("after")?,
         limit: fields.count("limit")?.unwrap_or(ADDS_DEFAULT).min(ADDS_MAX),
         ascending: fields.is_set("asc")?,
         system,
-    }))
+        removed: fields.is_set("removed")?,
+        job_id: fields.non_empty_text("jobId")?.map(str::to_owned),
+    }))))
 }
 
 /// Validates the fields even though nothing is removed, so that a client bug shows up here and not first on another server.

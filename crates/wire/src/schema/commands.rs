@@ -153,6 +153,8 @@ fn deduplication() -> Rows {
                 count("limit"),
                 flag("asc"),
                 field("system", Kind::Choice(Systems::NAMES)),
+                flag("removed"),
+                field("jobId", Kind::Text),
                 field("summary", Kind::Choice(&["queues", "jobIds"])),
             ],
         ),

@@ -172,6 +172,8 @@ pub enum BrokerQuery {
     ExportAdds(ExportRequest),
     /// Returns a logged add as a `DraftView` for the composer.
     Draft { seq: u64 },
+    /// Returns the `JobDetail` of a removed job: the newest one with this ID, or for `removed:SEQ` the one that this add created.
+    JobRecord { id: String },
     /// Returns the `AttentionView`, most severe first.
     #[serde(rename = "attention")]
     KeyAlerts,

@@ -126,6 +126,21 @@ pub struct JobsQuery {
     pub reverse: bool,
     pub after: Option<String>,
     pub limit: u32,
+    /// Only the local broker has removed jobs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub removed: Option<RemovedJobs>,
+}
+
+/// What a job list does with the removed jobs in the add log. It always counts them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub enum RemovedJobs {
+    Hide,
+    /// List them after the other jobs, newest first.
+    Append,
+    Only,
 }
 
 /// The sortable columns of the job list. Times are sorted newest first, and so are the jobs of one queue or state.

@@ -28,7 +28,7 @@ pub use history::{HistoryPeriod, HistoryQuery, HotspotsQuery};
 pub use limits::{GroupPause, LimitChange, QueueRef};
 pub use lists::{
     AddsChip, AddsQuery, ExactMatch, JobSelection, JobsQuery, JobsSort, KeyRef, KeySelection, KeyTtl, KeysChip,
-    KeysQuery, KeysSort, SeenTtl,
+    KeysQuery, KeysSort, RemovedJobs, SeenTtl,
 };
 pub use rules::{RuleOptions, SetRule, WhatIfQuery};
 pub use schedules::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};

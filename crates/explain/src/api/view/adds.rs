@@ -97,6 +97,23 @@ pub struct AddRow {
     pub cut: bool,
     /// Set if the query groups adds. The other fields then describe the group's newest add.
     pub group: Option<AddGroup>,
+    /// How the job that the add created has ended. Only a broker records this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub end: Option<AddEnd>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct AddEnd {
+    /// `gone` for a job that was removed unfinished.
+    pub state: super::JobState,
+    /// Such as "Failed after 3 runs, then removed".
+    pub label: String,
+    /// The first line of a failed job's error.
+    pub error: Option<String>,
+    pub is_removed: bool,
 }
 
 /// Adds with the same queue, identity and decision within ten seconds.

@@ -39,4 +39,8 @@ pub struct LifeSpan {
     pub state: JobState,
     pub text: String,
     pub worker: Option<String>,
+    /// The stack trace of a failed run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub stack: Option<String>,
 }

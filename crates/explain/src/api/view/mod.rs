@@ -30,7 +30,7 @@ use crate::api::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
 pub use activity::{ActivityPage, ActivityRow};
-pub use adds::{AddCounts, AddDetail, AddGroup, AddRow, AddsPage, BulkPosition, IdKind, KeySnapshot};
+pub use adds::{AddCounts, AddDetail, AddEnd, AddGroup, AddRow, AddsPage, BulkPosition, IdKind, KeySnapshot};
 pub use alerts::{
     ActiveAlert, Alert, AlertCause, AlertEnd, AlertFix, AlertFixAction, AlertKind, AlertSummary, AlertedQueue,
     AlertsView, MutedCause, MutedQueue, PastAlert, UndetectedAlert,
@@ -46,7 +46,7 @@ pub use flow::{FlowJob, FlowView, LifeSpan};
 pub use history::{DuplicatedKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};
 pub use jobs::{
     BlockingJob, Family, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage, JobsPreview, LogLine,
-    NotLoaded, Relative, ReplayPrediction, SearchMatch, TimeEntry, TimelineEntry,
+    NotLoaded, Relative, Removal, ReplayPrediction, SearchMatch, TimeEntry, TimelineEntry,
 };
 pub use keys::{
     KeyAlert, KeyAlertCode, KeyAlertGroup, KeyAlertsView, KeyCounts, KeyDetail, KeyGroup, KeyKind, KeyRow, KeyWorker,

@@ -24,6 +24,9 @@ fn received(add: &Add) -> Option<Explanation> {
     Some(match decision_code(&add.decision) {
         // For an invalid add, the broker's explanation is only the error that the client received.
         Some(DecisionCode::RejectedInvalid) => Explanation::new("Rejected").because(explain_rejection(&text)),
+        Some(DecisionCode::RejectedStorage) if text.starts_with("Storage error") => {
+            Explanation::new("Rejected").because(format!("the add could not be stored. {text}"))
+        }
         code => Explanation::received(&text, code.map_or(Chip::Unknown, chip)),
     })
 }
@@ -33,6 +36,9 @@ fn notes(add: &Add) -> String {
     let mut text = String::new();
     if add.is_payload_discarded {
         text += " This add had a different payload, which was discarded.";
+    }
+    if let Some(fact) = super::warnings::overwritten(add).filter(|_| add.data.is_some()) {
+        text += &format!(" {}", fact.text);
     }
     // The broker's engine gives its own reasons.
     if add.trace.library.is_none_or(|library| library.system != System::Onceover) {

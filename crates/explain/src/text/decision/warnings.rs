@@ -1,6 +1,7 @@
 //! The warnings and notes that an add can have in any library.
 
 use crate::api::view::{Fact, FactKind};
+use crate::text::content::text_or_size;
 use crate::text::decision::reasons::{idle_options, is_rescheduled, late_note};
 use crate::text::notes::unknown_options_sentence;
 use crate::text::versions;
@@ -10,6 +11,8 @@ use onceover_backend::{Add, Decision, System, job_options};
 
 /// An ID that is reused this soon after its job completed probably comes from a repeated request.
 pub(super) const REPEAT_WITHIN_MS: i64 = 60_000;
+/// The part of an overwritten payload that a warning quotes.
+const OVERWRITTEN_BYTES_MAX: usize = 200;
 /// The edits by which a misspelled option may differ from the one that is suggested.
 const TYPO_DISTANCE_MAX: usize = 2;
 
@@ -76,8 +79,27 @@ pub fn traced_facts(add: &Add) -> Vec<Fact> {
         let is_recent = previous.since.is_some_and(|at| add.at.saturating_sub(at) < REPEAT_WITHIN_MS);
         facts.extend((is_recent || !previous.has_same_id).then(|| may_run_twice(previous.has_same_id)));
     }
+    facts.extend(overwritten(add));
     facts.extend(shared_notes(add));
     facts
+}
+
+/// Explains that the queue's counter has reached a custom ID.
+pub(super) fn overwritten(add: &Add) -> Option<Fact> {
+    let old = add.trace.overwritten.as_ref()?;
+    let mut data = old.data.clone();
+    data.truncate(OVERWRITTEN_BYTES_MAX);
+    let job = code(add.job.as_deref()?);
+    let effect = if old.state.is_unfinished() {
+        "Its payload is lost, and the new job can run twice"
+    } else {
+        "Its payload is lost"
+    };
+    let text = format!(
+        "The queue's counter reached {job}, the custom ID of an existing job, so this add overwrote that job. {effect}. The lost payload was {}. Do not use plain numbers as job IDs.",
+        code(&text_or_size(&data))
+    );
+    Some(warning("job overwritten", text))
 }
 
 /// Returns the notes about a late duplicate, and about idle options that the explanation does not already name.

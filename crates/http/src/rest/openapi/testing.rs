@@ -42,11 +42,11 @@ pub fn describe(path: &str, operation: &mut Value) {
         }
         JOBS | REDIS_ADDS | REDIS_KEYS => {
             operation["responses"]["500"] = error("The list could not be read completely");
-            (
-                json!({ "queue": queue }),
-                &[],
-                done(json!({ "rows": list_of(&json!({ "queue": { "type": "string" } })) }), &["rows"]),
-            )
+            let mut properties = json!({ "queue": queue });
+            if path == JOBS {
+                properties["removed"] = json!({ "type": "boolean" });
+            }
+            (properties, &[], done(json!({ "rows": list_of(&json!({ "queue": { "type": "string" } })) }), &["rows"]))
         }
         FAULTS => {
             let properties = json!({ "queue": queue, "fault": fault, "count": up_to(FAULT_COUNT_MAX, 1) });

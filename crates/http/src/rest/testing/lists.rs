@@ -1,6 +1,6 @@
 //! Complete lists for a test's assertions.
 
-use super::{Fields, Result};
+use super::{Fields, Result, invalid};
 use crate::rest::Rest;
 use crate::rest::call::Call;
 use crate::rest::deduplication::{Rejection, reject, success};
@@ -16,7 +16,18 @@ const PAGE_JOBS: usize = 100;
 
 /// Lists the jobs oldest first.
 pub async fn jobs(State(rest): State<Arc<Rest>>, request: Request) -> Result<Response> {
-    let only = read_queue(&rest, request).await?;
+    let fields = Fields::read(&rest, request, &["queue", "removed"]).await?;
+    let only = fields.queue(&rest)?;
+    if fields
+        .0
+        .get("removed")
+        .map_or(Some(false), Value::as_bool)
+        .ok_or_else(|| invalid("removed must be true or false"))?
+    {
+        return success(
+            json!({ "rows": RedisLists::new(&rest.server, only.as_deref()).removed_jobs().await.map_err(unreadable)? }),
+        );
+    }
     let mut rows = RedisLists::new(&rest.server, only.as_deref()).jobs().await.map_err(unreadable)?;
     for queue in rest.broker.view(|core| core.engine.queues()).await? {
         if only.as_ref().is_none_or(|only| *only == queue.name) {

@@ -1,0 +1,177 @@
+//! What an Onceover broker has recorded about a job. The record is part of the job's add in the add log, so it outlives the job.
+
+use crate::{Content, Job, JobDetail, JobState, QueueName};
+use serde::{Deserialize, Serialize};
+
+/// One delivery of a job to a worker. The broker keeps the worker in another form than its label.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Run<Worker = String> {
+    pub started_at: i64,
+    /// `None` while the run continues, or if its end was not recorded.
+    pub ended_at: Option<i64>,
+    pub worker: Option<Worker>,
+    pub outcome: RunOutcome,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stack: Option<String>,
+    /// When the connection that took the job closed, unless its worker has been heard from since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disconnected_at: Option<i64>,
+    /// The end of the backoff or delay that followed the run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_due_at: Option<i64>,
+    /// Whether the run finished the job, so that another one takes a retry.
+    #[serde(default)]
+    pub is_final: bool,
+}
+
+impl<Worker> Run<Worker> {
+    pub fn started(started_at: i64, worker: Option<Worker>) -> Run<Worker> {
+        Run {
+            started_at,
+            ended_at: None,
+            worker,
+            outcome: RunOutcome::Running,
+            error: None,
+            stack: None,
+            disconnected_at: None,
+            next_due_at: None,
+            is_final: false,
+        }
+    }
+
+    /// Copies the run, with a label for its worker.
+    pub fn labeled(&self, label: impl FnOnce(&Worker) -> String) -> Run {
+        Run {
+            ended_at: self.ended_at,
+            outcome: self.outcome,
+            error: self.error.clone(),
+            stack: self.stack.clone(),
+            disconnected_at: self.disconnected_at,
+            next_due_at: self.next_due_at,
+            is_final: self.is_final,
+            ..Run::started(self.started_at, self.worker.as_ref().map(label))
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
+#[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
+pub enum RunOutcome {
+    Running,
+    Completed,
+    Failed,
+    /// The job lost its lock or its heartbeat.
+    Stalled,
+    /// The broker requeued the job because the worker's connection had closed.
+    Disconnected,
+    /// The worker gave the job back, for example to delay it.
+    Requeued,
+    /// An injected fault discarded the acknowledgment.
+    Redelivered,
+    /// The job was removed during the run, or the broker stopped before it had saved the run's end.
+    #[serde(other)]
+    Unknown,
+}
+
+impl RunOutcome {
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
+}
+
+/// How a job ended.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct JobEnd {
+    /// `Completed`, `Failed`, or `Gone` for a job that was removed unfinished.
+    pub state: JobState,
+    pub runs: u64,
+    /// The start of a failed job's error.
+    pub error: Option<String>,
+    pub is_removed: bool,
+}
+
+/// A job according to the add log.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct RecordedJob {
+    /// The sequence number of the job's add.
+    pub seq: u64,
+    /// The queue's local ID.
+    pub queue: String,
+    pub id: String,
+    pub name: String,
+    pub key: Option<String>,
+    /// `Gone` unless the job has completed or failed.
+    pub state: JobState,
+    pub added_at: i64,
+    pub finished_at: Option<i64>,
+    pub removed_at: Option<i64>,
+    pub error: Option<String>,
+    /// JSON, like `options` and `result`.
+    pub data: Content,
+    /// Only BullMQ and Bull jobs have them.
+    pub options: Option<Content>,
+
+    pub result: Option<Content>,
+    /// Empty until the job has been removed.
+    pub logs: Vec<String>,
+    pub logs_total: u64,
+    /// Oldest first.
+    pub runs: Vec<Run>,
+    /// How many runs came before `runs`.
+    pub omitted_runs: u64,
+}
+
+impl RecordedJob {
+    pub fn to_job(&self) -> Job {
+        Job {
+            queue: QueueName { prefix: None, name: self.queue.clone() },
+            id: self.id.clone(),
+            name: self.name.clone(),
+            state: self.state,
+            key: self.key.clone(),
+            attempts: Some(self.omitted_runs + self.runs.len() as u64),
+            added_at: Some(self.added_at),
+            started_at: self.runs.last().map(|run| run.started_at),
+            finished_at: self.finished_at,
+            removed_at: self.removed_at,
+            error: self.error.clone().map(Content::from),
+            data: self.data.clone(),
+            ..Job::default()
+        }
+    }
+
+    pub fn to_detail(&self) -> JobDetail {
+        let errors = self.runs.iter().filter_map(|run| run.stack.clone().or_else(|| run.error.clone()));
+        JobDetail {
+            job: self.to_job(),
+            options: self.options.clone().unwrap_or_else(|| Content::from("")),
+            result: self.result.clone(),
+            worker: self.runs.last().and_then(|run| run.worker.clone()),
+            errors: errors.map(Content::from).collect(),
+            logs: self.logs.iter().cloned().map(Content::from).collect(),
+            logs_total: self.logs_total,
+            runs: self.runs.clone(),
+            omitted_runs: self.omitted_runs,
+            ..JobDetail::default()
+        }
+    }
+}
+
+/// A part of the add log that may lack adds and runs, because the broker stopped before it had saved them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LogGap {
+    /// Any missing adds have sequence numbers between `after` and `before`, both exclusive.
+    pub after: u64,
+    pub before: u64,
+    /// When the log was last saved completely.
+    pub from: i64,
+    /// When the broker started again.
+    pub to: i64,
+}

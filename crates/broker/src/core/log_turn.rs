@@ -1,0 +1,84 @@
+//! Passes the adds and job events of a turn to the add log, and saves that log.
+
+use super::{Core, faults};
+use crate::core::new_entry::{NewEntry, as_seen_by_sender, owner_data};
+use crate::core::turn::Turn;
+use crate::observe::add_log::{AddSource, LoggedAdd};
+use onceover_engine::api::effects::AttemptEvent;
+use onceover_engine::model::ids::Origin;
+use onceover_engine::model::key::DecisionCode;
+use onceover_engine::time::Timestamp;
+use onceover_store::Storage;
+use std::time::Instant;
+
+impl<S: Storage> Core<S> {
+    /// Call this before the turn's commit.
+    pub(super) fn announce_turn(&mut self, now: Timestamp, turn: &mut Turn) {
+        // The steps of a stop are not routed.
+        turn.collect_adds(None);
+        if !turn.adds.is_empty() || !turn.attempts.is_empty() {
+            self.add_log_saver.before_commit(now, turn.adds.len(), &self.add_log, &mut self.storage);
+        }
+    }
+
+    pub(crate) fn save_add_log(&mut self, now: Timestamp) {
+        self.add_log_saver.save_due(now, &mut self.add_log, &mut self.storage);
+    }
+
+    fn record_attempt(&mut self, event: AttemptEvent) {
+        self.add_log.record_attempt(event, |conn| self.conns.client(conn).map(AddSource::Client));
+    }
+
+    pub(super) fn record_adds(&mut self, now: Timestamp, turn: &mut Turn) {
+        let (released, adds) = (Instant::now(), turn.adds.drain(..));
+        let mut attempts = turn.attempts.drain(..).peekable();
+        for (index, NewEntry { add, read_at }) in adds.enumerate() {
+            while let Some(event) = attempts.next_if(|event| event.adds_before <= index) {
+                self.record_attempt(event);
+            }
+            let origin = match &add {
+                LoggedAdd::Decided(record) => record.origin,
+                LoggedAdd::Invalid(rejected) => rejected.origin,
+                LoggedAdd::Scripted(_) => Origin::Internal,
+            };
+            self.count_add(&add);
+            let source = match origin {
+                Origin::Client { conn, .. } => match self.conns.client(conn) {
+                    Some(client) => AddSource::Client(client),
+                    None => AddSource::Broker,
+                },
+                Origin::Inspector { call } if turn.http.contains_key(&call) => AddSource::Http,
+                Origin::Inspector { .. } => AddSource::App,
+                Origin::Internal => AddSource::Broker,
+            };
+            if let (Origin::Inspector { call }, LoggedAdd::Decided(record)) = (origin, &add)
+                && let Some(decided) = turn.http.get_mut(&call)
+                && !faults::is_duplicate(record)
+            {
+                decided.push(as_seen_by_sender(record));
+            }
+            let took = read_at.filter(|_| self.records_latency).map_or(0, |at| released.duration_since(at).as_micros());
+            let (took, owner_data) = (u64::try_from(took).unwrap_or(u64::MAX), owner_data(&self.engine, &add));
+            let seq = self.add_log.record_with_owner_data(now, add, source, took, owner_data);
+            if let Origin::Inspector { call } = origin {
+                turn.logged.push((call, seq));
+            }
+        }
+        attempts.for_each(|event| self.record_attempt(event));
+    }
+
+    fn count_add(&mut self, add: &LoggedAdd) {
+        let (tally, decision) = match add {
+            LoggedAdd::Decided(record) => (self.history.of(&record.add.spec.queue), record.decision.code),
+            LoggedAdd::Scripted(_) => return,
+            // An invalid add may name a queue that does not exist.
+            LoggedAdd::Invalid(rejected) => match rejected.add.queue.as_deref() {
+                Some(queue) if self.engine.lists_queue(queue) => {
+                    (self.history.of(&queue.into()), DecisionCode::RejectedInvalid)
+                }
+                Some(_) | None => (self.history.global_tally(), DecisionCode::RejectedInvalid),
+            },
+        };
+        tally.count_adds(decision, 1);
+    }
+}

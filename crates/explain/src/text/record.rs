@@ -1,0 +1,76 @@
+//! Describes what a broker has recorded about jobs, and what a crash has lost.
+
+use crate::api::view::AddEnd;
+use crate::rows::lifecycle::first_line;
+use crate::text::words::{backend_state_view, plural, visible};
+use jiff::tz::TimeZone;
+use onceover_backend::JobState;
+use onceover_backend::record::{JobEnd, LogGap, Run, RunOutcome};
+
+/// The gaps whose times a note gives.
+const GAPS_NAMED_MAX: usize = 3;
+
+/// Returns `None` if there are no gaps.
+pub fn gaps_note(gaps: &[LogGap]) -> Option<String> {
+    gaps.first()?;
+    let earlier = gaps.len().saturating_sub(GAPS_NAMED_MAX);
+    let mut periods: Vec<String> =
+        gaps[earlier..].iter().map(|gap| format!("from {} to {}", local_time(gap.from), local_time(gap.to))).collect();
+    if earlier > 0 {
+        periods.push(format!("from {}", plural(earlier as u64, "earlier period")));
+    }
+    Some(format!(
+        "Some adds and runs {} may be missing: the broker stopped before it had saved them.",
+        periods.join(" and ")
+    ))
+}
+
+fn local_time(at: i64) -> String {
+    let time = jiff::Timestamp::from_millisecond(at).unwrap_or_default();
+    time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S %Z").to_string()
+}
+
+pub fn end_view(end: &JobEnd) -> AddEnd {
+    let runs = if end.runs > 1 { format!(" after {}", plural(end.runs, "run")) } else { String::new() };
+    let removal = if end.is_removed { ", then removed" } else { "" };
+    let label = match end.state {
+        JobState::Completed => format!("Completed{runs}{removal}"),
+        JobState::Failed => format!("Failed{runs}{removal}"),
+        _ => "Removed".to_owned(),
+    };
+    let error = end.error.as_ref().and_then(|error| error.lines().next()).map(visible);
+    AddEnd { state: backend_state_view(end.state), label, error, is_removed: end.is_removed }
+}
+
+pub fn end_sentence(end: &JobEnd) -> String {
+    let runs = if end.runs > 1 { format!(" after {}", plural(end.runs, "run")) } else { String::new() };
+    let removal = if end.is_removed { ", and was removed" } else { "" };
+    match (end.state, &end.error) {
+        (JobState::Completed, _) => format!("The job completed{runs}{removal}."),
+        (JobState::Failed, Some(error)) => format!("The job failed{runs} with {}{removal}.", first_line(error)),
+        (JobState::Failed, None) => format!("The job failed{runs}{removal}."),
+        _ => "The job no longer exists.".to_owned(),
+    }
+}
+
+/// Says how a run ended.
+pub fn run_text(run: &Run) -> String {
+    let text = match run.outcome {
+        RunOutcome::Failed => {
+            return run
+                .error
+                .as_deref()
+                .filter(|error| !error.is_empty())
+                .map_or_else(|| "Failed".to_owned(), |error| format!("Failed: {}", first_line(error)));
+        }
+        RunOutcome::Running if run.disconnected_at.is_some() => "Ran until the worker's connection closed",
+        RunOutcome::Running => "Running",
+        RunOutcome::Completed => "Completed",
+        RunOutcome::Stalled if run.disconnected_at.is_none() => "Stalled: the worker lost the job",
+        RunOutcome::Stalled | RunOutcome::Disconnected => "Interrupted: the worker's connection closed",
+        RunOutcome::Requeued => "Ran and returned to the queue",
+        RunOutcome::Redelivered => "Acknowledged, but redelivered by an injected fault",
+        RunOutcome::Unknown => "Ran, with no recorded outcome",
+    };
+    text.to_owned()
+}

@@ -1,0 +1,30 @@
+"""The UI shows how each add's job ended, the records of removed jobs, and a worker that has disconnected."""
+from playwright.sync_api import expect
+
+from kit.assertions import until
+from record.programs import play
+
+
+def test_a_removed_job_can_be_found_and_replayed(page):
+    play(page.broker, "removed", "bullmq6")
+    page.show("adds")
+    expect(page.at("adds.row", seq=2)).to_contain_text("Completed, then removed.")
+    expect(page.at("adds.row", seq=1)).to_contain_text("Failed after 3 runs, then removed: card declined 3")
+    page.show("jobs")
+    page.at("jobs.chip.removed").click()
+    expect(page.at("jobs.row")).to_have_count(3)
+    page.at("jobs.row", state="failed").click()
+    expect(page.at("jobs.answer")).to_contain_text("Failed, removed")
+    expect(page.at("jobs.life.stack")).to_have_count(3)
+    expect(page.at("jobs.action.retry")).to_have_count(0)
+    page.at("jobs.action.replay").click()
+    page.at("composer.send").click()
+    until("the job is added again", lambda: [row["name"] for row in page.broker.rpc({"type": "jobs", "limit": 9})["rows"]] == ["refund"])
+
+
+def test_a_job_whose_worker_has_crashed(page):
+    play(page.broker, "crash", "bullmq6")
+    page.show("jobs")
+    expect(page.at("jobs.row")).to_contain_text("Worker disconnected")
+    page.at("jobs.row").click()
+    expect(page.at("jobs.answer")).to_contain_text("It disconnected")

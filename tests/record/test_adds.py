@@ -1,0 +1,50 @@
+"""The add log has every call that a library has sent."""
+import pytest
+
+from attach.servers import Redis, rows
+from kit.assertions import contains, same
+from kit.broker import Broker
+from record.programs import LIBRARIES, address, job, play
+
+
+@pytest.fixture
+def broker():
+    with Broker() as started:
+        yield started
+
+
+@pytest.mark.parametrize("library", LIBRARIES)
+def test_the_log_has_every_call(broker, library):
+    calls = play(broker, "calls", library)
+    with broker.connect() as wire:
+        logged = wire.call("ListAdds", system="all", asc=True)["data"]["adds"]
+    same([[f'{{"number":{number}}}', asked] for number, asked in calls], [[add["script"]["data"]["Loaded"], add["customId"]] for add in logged])
+    assert all(add["decision"] != "unknown" for add in logged)
+    for asked in {asked for _, asked in calls if asked}:
+        answer = rows("why", address(broker), "--queue", "work", asked)[0]
+        same((asked, len(answer["recentAdds"])), (asked, sum(other == asked for _, other in calls)))
+        assert answer["blocked"] or asked == "unused"
+
+
+@pytest.mark.parametrize("library", ["bullmq5", "bullmq6"])
+def test_a_connected_redis_finds_an_add_by_its_unused_id(library):
+    with Redis() as redis:
+        play(redis, "calls", library)
+        same(len(rows("why", redis.url, "--queue", "work", "unused")[0]["recentAdds"]), 3)
+
+
+@pytest.mark.parametrize("library", ["bull3", "bull4"])
+def test_an_overwritten_job_is_reported_and_kept(broker, library):
+    same(play(broker, "overwrite", library), {"newsletter": "b"})
+    adds = rows("adds", address(broker))
+    same([add.get("overwrittenData") for add in adds], [None, None, {"invoice": 3}])
+    contains(adds[2]["why"], "overwrote")
+    same([row["warn"] for row in broker.rpc({"type": "adds", "limit": 9})["rows"]], [True, False, False])
+    same(job(broker, "3", "--removed")["data"], {"invoice": 3})
+
+
+@pytest.mark.parametrize("library", ["bullmq5", "bullmq6"])
+def test_a_dropped_run_of_a_schedule_is_logged(broker, library):
+    blocking = play(broker, "blockedSchedule", library)
+    add = rows("adds", address(broker))[-1]
+    same([add[field] for field in ("decision", "job", "schedule", "name", "data")], ["existing.job_id", blocking, "nightly", "report", {"full": True}])

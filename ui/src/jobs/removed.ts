@@ -1,0 +1,24 @@
+// Removed jobs, which the local broker lists from its add log.
+import type { JobDetail } from '../bindings/JobDetail';
+import type { JobRow } from '../bindings/JobRow';
+import { supports } from '../lib/capabilities';
+import { ask } from '../lib/live.svelte';
+import { HostError } from '../platform';
+
+/** The `state` parameter's value for the list of removed jobs. */
+export const REMOVED = 'removed';
+
+/** Names a removed job by the add that created it, because other jobs can have its ID. */
+export const removedId = (seq: number): string => `removed:${seq}`;
+
+export const jobKey = (row: JobRow): string => (row.removed ? removedId(row.removed.seq) : row.id);
+
+/** Reads a job, or its record if it has been removed. */
+export async function readJob(id: string): Promise<JobDetail> {
+  try {
+    return await ask({ type: 'job', id });
+  } catch (reason) {
+    if (!(reason instanceof HostError && reason.code === 'notFound' && supports('addLog'))) throw reason;
+    return ask({ type: 'jobRecord', id });
+  }
+}
