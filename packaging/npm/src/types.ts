@@ -27,7 +27,7 @@ export interface BrokerOptions extends ResetOptions {
    * Makes `Date` in this process follow the broker's clock, as BullMQ and Bull need in order to skip time. Timers stay real.
    * `'now'` moves only `Date.now()`, and does not replace `Date` itself. The default is true with `startDate` or `freezeTime`.
    */
-  shiftDate?: boolean | "now";
+  shiftDate?: boolean | 'now';
 }
 
 /** The `connection` option for BullMQ, or the `redis` option for Bull. */
@@ -71,22 +71,13 @@ export interface Broker {
    * Reruns `body` with BullMQ's workers at each stage after each producer call, and resets the broker around each run.
    * Rejects with a description of the shortest failing order, whose `cause` is the error that `body` threw.
    */
-  explore(
-    bullmq: BullMQ,
-    body: ExploreBody,
-    options?: ExploreOptions,
-  ): Promise<ExploreResult>;
+  explore(bullmq: BullMQ, body: ExploreBody, options?: ExploreOptions): Promise<ExploreResult>;
   /** Returns the faults that have not fired yet. */
   unusedFaults(): Promise<UnusedFault[]>;
   /** Injects a fault into the next `count` adds or acknowledgments in a queue. The default is 1, and 0 cancels the fault. */
   fault(queue: string, fault: Fault, count?: number): Promise<void>;
   /** Adds a job to a bunqueue queue and returns the decision. An add that `extend` or `replace` rejects is a decision too; an invalid add throws. */
-  add(
-    queue: string,
-    name: string,
-    data?: unknown,
-    options?: AddOptions,
-  ): Promise<Decision>;
+  add(queue: string, name: string, data?: unknown, options?: AddOptions): Promise<Decision>;
   /** Returns the logged adds of one queue or all queues, oldest first. */
   adds(queue?: string): Promise<LoggedAdd[]>;
   /** Returns the held deduplication keys of one queue or all queues, oldest first. */
@@ -111,10 +102,7 @@ export interface IdleOptions {
 }
 
 /** The BullMQ module that the application uses, as in `import * as bullmq from 'bullmq'`. */
-export type BullMQ = Record<
-  "Queue" | "QueueEvents" | "Worker" | "Job" | "FlowProducer",
-  { prototype: object }
->;
+export type BullMQ = Record<'Queue' | 'QueueEvents' | 'Worker' | 'Job' | 'FlowProducer', { prototype: object }>;
 
 /** Starts the application with fresh state, uses it, and throws if the result is wrong. */
 export type ExploreBody = (run: ExploreRun) => unknown;
@@ -134,13 +122,7 @@ export interface ExploreRun {
  * - `late-duplicate` repeats an add after its job has finished.
  * - `fail` fails a job permanently, if a later add has the same key or job ID.
  */
-export type ExploreFault =
-  | "stall"
-  | "redeliver"
-  | "overlap"
-  | "duplicate-add"
-  | "late-duplicate"
-  | "fail";
+export type ExploreFault = 'stall' | 'redeliver' | 'overlap' | 'duplicate-add' | 'late-duplicate' | 'fail';
 
 export interface ExploreOptions {
   /** The faults to try as well. The default is none. */
@@ -181,7 +163,7 @@ export interface UnusedFault {
  * - `redeliver` delivers a job again after it was acknowledged.
  * - `stall` makes a job lose its lock just before it would complete.
  */
-export type Fault = "duplicate-add" | "drop-response" | "redeliver" | "stall";
+export type Fault = 'duplicate-add' | 'drop-response' | 'redeliver' | 'stall';
 
 /** Set one of `id`, `key` and `hash`. */
 export interface Deduplication {
@@ -210,9 +192,7 @@ export interface AddOptions {
   delay?: number;
   priority?: number;
   attempts?: number;
-  backoff?:
-    | number
-    | { type: "fixed" | "exponential"; delay: number; maxDelay?: number };
+  backoff?: number | { type: 'fixed' | 'exponential'; delay: number; maxDelay?: number };
   timeout?: number;
   lifo?: boolean;
   removeOnComplete?: boolean;
@@ -220,32 +200,32 @@ export interface AddOptions {
 }
 
 export type DecisionCode =
-  | "created"
-  | "created.freed"
-  | "created.twin"
-  | "created.again"
-  | "created.marked"
-  | "existing.key"
-  | "existing.hash"
-  | "existing.job_id"
-  | "existing.elsewhere"
-  | "extended"
-  | "extended.no_ttl"
-  | "replaced"
-  | "moved"
-  | "next.held"
-  | "next.updated"
-  | "rejected.extend"
-  | "rejected.dependents"
-  | "rejected.invalid"
-  | "rejected.limit"
-  | "rejected.storage"
-  | "unknown";
+  | 'created'
+  | 'created.freed'
+  | 'created.twin'
+  | 'created.again'
+  | 'created.marked'
+  | 'existing.key'
+  | 'existing.hash'
+  | 'existing.job_id'
+  | 'existing.elsewhere'
+  | 'extended'
+  | 'extended.no_ttl'
+  | 'replaced'
+  | 'moved'
+  | 'next.held'
+  | 'next.updated'
+  | 'rejected.extend'
+  | 'rejected.dependents'
+  | 'rejected.invalid'
+  | 'rejected.limit'
+  | 'rejected.storage'
+  | 'unknown';
 
 /** What the broker did with an add. */
 export interface Decision {
   /** `created` includes an add that replaced a job. `unknown` is for a BullMQ script whose writes Onceover does not recognize. */
-  outcome: "created" | "deduplicated" | "rejected" | "unknown";
+  outcome: 'created' | 'deduplicated' | 'rejected' | 'unknown';
   decision: DecisionCode;
   /** The explanation that the web UI shows. */
   why: string;
