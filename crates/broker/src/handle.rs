@@ -7,7 +7,7 @@ use crate::common::error::{BrokerDown, ListenError};
 use crate::common::limits::{TURN_BYTES_MAX, TURN_COMMANDS_MAX};
 use crate::common::open_files;
 use crate::core::batch::Chunk;
-use crate::core::message::{AlertMessage, CallResponse, InvalidAdd, Message};
+use crate::core::message::{AlertMessage, CallResponse, InvalidAdd, Message, View};
 use crate::core::size::Size;
 use crate::load::run::{self, RunPlan, RunStats, Runs, StartRunError};
 use crate::net::listener::{Listener, admit_tunneled};
@@ -143,12 +143,28 @@ impl BrokerHandle {
         &self,
         query: impl FnOnce(&CoreView<'_>) -> T + Send + 'static,
     ) -> Result<T, BrokerDown> {
-        let result = self.view_any(Box::new(move |core| Box::new(query(core)))).await?;
+        let result = self.view_any(Message::View, Box::new(move |core| Box::new(query(core)))).await?;
+        Ok(*result.downcast().expect("the result has the query's type"))
+    }
+
+    /// Works like [`BrokerHandle::view`], but does not wait until the add log is loaded. `query` must not read that log.
+    ///
+    /// # Errors
+    /// The broker has stopped, or the query panicked.
+    pub async fn view_without_log<T: Send + 'static>(
+        &self,
+        query: impl FnOnce(&CoreView<'_>) -> T + Send + 'static,
+    ) -> Result<T, BrokerDown> {
+        let result = self.view_any(Message::ViewWithoutLog, Box::new(move |core| Box::new(query(core)))).await?;
         Ok(*result.downcast().expect("the result has the query's type"))
     }
 
     /// Does the work of [`BrokerHandle::view`], and is compiled once instead of once for each query.
-    fn view_any(&self, query: AnyQuery) -> BoxFuture<'_, Result<Box<dyn Any + Send>, BrokerDown>> {
+    fn view_any(
+        &self,
+        message: fn(View) -> Message,
+        query: AnyQuery,
+    ) -> BoxFuture<'_, Result<Box<dyn Any + Send>, BrokerDown>> {
         Box::pin(async move {
             let (response, responded) = oneshot::channel();
             let view = move |core: &CoreView<'_>| {
@@ -157,7 +173,7 @@ impl BrokerHandle {
                 // The caller may have stopped waiting.
                 let _ = response.send((core.revision, result));
             };
-            self.0.inbox.send(Message::View(Box::new(view))).map_err(|_| self.down())?;
+            self.0.inbox.send(message(Box::new(view))).map_err(|_| self.down())?;
             let (revision, result) = responded.await.map_err(|_| self.down())?;
             self.0.revision.fetch_max(revision, Ordering::Relaxed);
             result

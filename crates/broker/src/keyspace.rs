@@ -57,7 +57,7 @@ impl BrokerHandle {
     /// The rows cannot be read, or the broker has stopped.
     pub async fn load_keyspace(&self) -> Result<(u64, Vec<Change>), KeyspaceError> {
         let version = self.data_version();
-        self.view(move |core| Ok((*version.borrow(), core.storage.load_keyspace()?))).await?
+        self.view_without_log(move |core| Ok((*version.borrow(), core.storage.load_keyspace()?))).await?
     }
 
     /// Commits the changes in one transaction between two turns, and then logs the events. They remain in `unlogged` if the commit fails.

@@ -24,7 +24,8 @@ impl BrokerHandle {
     /// Sets the extra Redis port that clients are told about.
     pub fn announce_redis_port(&self, port: Option<u16>) {
         // The core may have stopped.
-        let _ = self.0.inbox.send(Message::View(Box::new(move |core| core.redis_queues.extra_port.set(port))));
+        let _ =
+            self.0.inbox.send(Message::ViewWithoutLog(Box::new(move |core| core.redis_queues.extra_port.set(port))));
     }
 
     /// Numbers a client of another port like the broker's own, and looks up its process.

@@ -10,14 +10,6 @@ pub struct StoredAdd {
     pub payload: Option<Vec<u8>>,
 }
 
-#[derive(Debug, Default, PartialEq, Eq)]
-pub struct StoredAddLog {
-    /// `None` if no broker has saved a log since the file got format 20.
-    pub state: Option<String>,
-    /// In the order of their numbers.
-    pub adds: Vec<StoredAdd>,
-}
-
 /// The changes of one transaction, which are applied in this order.
 #[derive(Debug, Default)]
 pub struct AddLogChange<'a> {
@@ -56,11 +48,24 @@ pub(crate) fn write_state(conn: &Connection, state: &str) -> Result<()> {
     conn.prepare_cached("REPLACE INTO add_log_state VALUES (1, ?1)")?.execute([state]).map(drop)
 }
 
-pub(crate) fn read(conn: &Connection) -> Result<StoredAddLog> {
-    let state = conn.query_row("SELECT state FROM add_log_state", [], |row| row.get(0)).optional()?;
-    let mut select = conn.prepare("SELECT number, entry, payload FROM last_adds ORDER BY number")?;
-    let adds = select.query_map([], read_add)?.collect::<Result<_>>()?;
-    Ok(StoredAddLog { state, adds })
+pub(crate) fn read_state(conn: &Connection) -> Result<Option<String>> {
+    conn.query_row("SELECT state FROM add_log_state", [], |row| row.get(0)).optional()
+}
+
+pub(crate) fn read_after(conn: &Connection, after: u64, bytes_max: usize) -> Result<Vec<StoredAdd>> {
+    let mut select =
+        conn.prepare_cached("SELECT number, entry, payload FROM last_adds WHERE number > ?1 ORDER BY number")?;
+    let mut adds = Vec::new();
+    let mut bytes = 0;
+    for add in select.query_map([row_id(after)], read_add)? {
+        let add = add?;
+        bytes += add.entry.len() + add.payload.as_ref().map_or(0, Vec::len);
+        adds.push(add);
+        if bytes >= bytes_max {
+            break;
+        }
+    }
+    Ok(adds)
 }
 
 /// Returns an empty entry for a value of the wrong type, so that one damaged row does not hide the others.
@@ -75,7 +80,7 @@ fn read_add(row: &Row<'_>) -> Result<StoredAdd> {
 
 #[cfg(test)]
 mod last_adds_tests {
-    use super::{AddLogChange, StoredAdd, StoredAddLog};
+    use super::{AddLogChange, StoredAdd};
     use crate::fixtures::TempDir;
     use crate::{SqliteStore, Storage, with_suffix};
 
@@ -87,19 +92,19 @@ mod last_adds_tests {
     fn changes_remain_after_they_are_loaded() {
         let folder = TempDir::new();
         let mut store = SqliteStore::open(&folder.file()).unwrap();
-        assert_eq!(store.load_add_log().unwrap(), StoredAddLog::default());
+        assert_eq!(store.load_add_log_state().unwrap(), None);
         store.save_add_log(&AddLogChange { written: &[add(1, "a"), add(2, "b")], ..AddLogChange::default() }).unwrap();
         let written = [StoredAdd { payload: Some(vec![0, 1]), ..add(2, "注文") }, add(7, "c")];
         store
             .save_add_log(&AddLogChange { deleted: &[1], written: &written, state: "saved", deletes_all: false })
             .unwrap();
         store.stage_add_log_state("staged".to_owned());
-        assert_eq!(store.load_add_log().unwrap().state.unwrap(), "saved");
+        assert_eq!(store.load_add_log_state().unwrap().unwrap(), "saved");
         store.commit_keyspace(&[]).unwrap();
-        assert_eq!(
-            store.load_add_log().unwrap(),
-            StoredAddLog { state: Some("staged".to_owned()), adds: written.to_vec() }
-        );
+        assert_eq!(store.load_add_log_state().unwrap().unwrap(), "staged");
+        assert_eq!(store.load_adds(0, 100).unwrap(), written);
+        assert_eq!(store.load_adds(0, 1).unwrap(), written[..1]);
+        assert_eq!(store.load_adds(2, 100).unwrap(), written[1..]);
     }
 
     #[test]

@@ -52,7 +52,7 @@ pub use backup_path::{BackupPathError, check_backup_source, check_backup_target}
 pub use connect::real_path;
 pub use error::{StoreError, program};
 pub use identify::{HEADER_BYTES, MAGIC, file_uri, open_immutable};
-pub use last_adds::{AddLogChange, StoredAdd, StoredAddLog};
+pub use last_adds::{AddLogChange, StoredAdd};
 pub use lock_file::{owner_only_options, with_suffix};
 pub use memory::{MEMORY_PATH, MemoryStore};
 pub use records::HistoryChange;
@@ -235,12 +235,20 @@ pub trait Storage: Send {
     /// Adds the state of the add log to the next commit, whether that is the engine's or the keyspace's.
     fn stage_add_log_state(&mut self, _state: String) {}
 
-    /// Reads the add log.
+    /// Returns `None` if no broker has saved an add log since the file got format 20.
     ///
     /// # Errors
     /// The file cannot be read.
-    fn load_add_log(&self) -> Result<StoredAddLog, StoreError> {
-        Ok(StoredAddLog::default())
+    fn load_add_log_state(&self) -> Result<Option<String>, StoreError> {
+        Ok(None)
+    }
+
+    /// Reads the add log's rows with a greater number than `after`, in order, until they have at least `bytes_max` bytes.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    fn load_adds(&self, _after: u64, _bytes_max: usize) -> Result<Vec<StoredAdd>, StoreError> {
+        Ok(Vec::new())
     }
 
     /// Updates the history or the muted alerts between two commits. Does not wait for another program's lock.
@@ -407,8 +415,12 @@ impl Storage for Box<dyn Storage> {
         (**self).stage_add_log_state(state);
     }
 
-    fn load_add_log(&self) -> Result<StoredAddLog, StoreError> {
-        (**self).load_add_log()
+    fn load_add_log_state(&self) -> Result<Option<String>, StoreError> {
+        (**self).load_add_log_state()
+    }
+
+    fn load_adds(&self, after: u64, bytes_max: usize) -> Result<Vec<StoredAdd>, StoreError> {
+        (**self).load_adds(after, bytes_max)
     }
 
     fn record(&mut self, record: HistoryChange<'_>) -> Result<(), StoreError> {

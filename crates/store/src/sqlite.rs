@@ -17,7 +17,7 @@ use crate::volume::{self, Access};
 use crate::wal_check::{WalStatus, check_integrity, set_wal_aside, wal_status, without_waiting};
 use crate::writer::{Scratch, Writer, row_id};
 use crate::{
-    AddLogChange, BlobKind, CHUNK_BYTES, LoadOutcome, RowSource, Storage, StoredAddLog, backup, import_log, keyspace,
+    AddLogChange, BlobKind, CHUNK_BYTES, LoadOutcome, RowSource, Storage, StoredAdd, backup, import_log, keyspace,
     last_adds, load, permissions,
 };
 use onceover_engine::model::history::Series;
@@ -304,8 +304,12 @@ impl Storage for SqliteStore {
         self.add_log_state = Some(state);
     }
 
-    fn load_add_log(&self) -> Result<StoredAddLog, StoreError> {
-        last_adds::read(&self.conn).map_err(self.read_error())
+    fn load_add_log_state(&self) -> Result<Option<String>, StoreError> {
+        last_adds::read_state(&self.conn).map_err(self.read_error())
+    }
+
+    fn load_adds(&self, after: u64, bytes_max: usize) -> Result<Vec<StoredAdd>, StoreError> {
+        last_adds::read_after(&self.conn, after, bytes_max).map_err(self.read_error())
     }
 
     fn record(&mut self, record: HistoryChange<'_>) -> Result<(), StoreError> {

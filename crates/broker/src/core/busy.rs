@@ -196,6 +196,7 @@ impl<S: Storage> Core<S> {
             | Message::ClearLog
             | Message::Alert(_)
             | Message::View(_)
+            | Message::ViewWithoutLog(_)
             | Message::AccessChanged(_)
             | Message::Switch(_)
             | Message::Control(_) => false,

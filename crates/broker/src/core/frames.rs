@@ -110,6 +110,7 @@ impl<S: Storage> Core<S> {
                 self.route_effects(turn, outbox, Some(read_at));
             }
             CoreRequest::Monitor(query) => {
+                self.finish_loading_log();
                 let body = monitor::response(&self.view(now), &query);
                 outbox.push(conn, Outgoing::Metrics { request, body: Arc::new(body) });
                 self.publisher.monitored(now, &query, turn.effects.notices_enabled);

@@ -32,6 +32,7 @@ impl<S: Storage> Core<S> {
     /// Inherits the state of the previous core.
     pub(crate) fn inherit(&mut self, before: CarriedState) {
         self.revision = before.revision + 1;
+        self.finish_loading_log();
         self.add_log.inherit(&before.add_log);
         self.save_add_log(self.opened_at);
         self.conns.inherit(before.conns);

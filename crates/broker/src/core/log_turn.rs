@@ -3,8 +3,8 @@
 use super::{Core, faults};
 use crate::core::new_entry::{NewEntry, as_seen_by_sender, owner_data};
 use crate::core::turn::Turn;
-use crate::observe::add_log::{AddSource, LoggedAdd};
-use onceover_engine::api::effects::AttemptEvent;
+use crate::observe::add_log::{AddLog, AddSource, LoggedAdd};
+use onceover_engine::api::effects::{AttemptEvent, Transition};
 use onceover_engine::model::ids::Origin;
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
@@ -25,8 +25,22 @@ impl<S: Storage> Core<S> {
         self.add_log_saver.save_due(now, &mut self.add_log, &mut self.storage);
     }
 
-    fn record_attempt(&mut self, event: AttemptEvent) {
-        self.add_log.record_attempt(event, |conn| self.conns.client(conn).map(AddSource::Client));
+    pub(super) fn finish_loading_log(&mut self) {
+        self.add_log_saver.finish_loading(&mut self.add_log, &self.storage);
+    }
+
+    /// Changes the add log now, or else when it has been loaded. The change must record `adds` adds.
+    #[inline]
+    pub(super) fn change_log(&mut self, adds: u64, change: impl FnOnce(&mut AddLog) + Send + 'static) {
+        self.add_log_saver.change(&mut self.add_log, adds, change);
+    }
+
+    pub(super) fn record_attempt(&mut self, event: AttemptEvent) {
+        let client = match &event.change {
+            Transition::Started { conn: Some(conn), .. } => self.conns.client(*conn).map(AddSource::Client),
+            _ => None,
+        };
+        self.change_log(0, |log| log.record_attempt(event, client));
     }
 
     pub(super) fn record_adds(&mut self, now: Timestamp, turn: &mut Turn) {
@@ -59,9 +73,9 @@ impl<S: Storage> Core<S> {
             }
             let took = read_at.filter(|_| self.records_latency).map_or(0, |at| released.duration_since(at).as_micros());
             let (took, owner_data) = (u64::try_from(took).unwrap_or(u64::MAX), owner_data(&self.engine, &add));
-            let seq = self.add_log.record_with_owner_data(now, add, source, took, owner_data);
+            self.change_log(1, move |log| _ = log.record_with_owner_data(now, add, source, took, owner_data));
             if let Origin::Inspector { call } = origin {
-                turn.logged.push((call, seq));
+                turn.logged.push((call, self.add_log_saver.newest_seq(&self.add_log)));
             }
         }
         attempts.for_each(|event| self.record_attempt(event));

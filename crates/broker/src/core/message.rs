@@ -61,6 +61,8 @@ pub enum Message {
     Alert(Box<AlertMessage>),
     /// A query from the UI.
     View(View),
+    /// A view that does not read the add log, and so need not wait until that is loaded.
+    ViewWithoutLog(View),
     /// The tokens have changed. Disconnect the clients that have lost access.
     AccessChanged(Arc<Access>),
     /// Finish this turn, close the database, and continue with another core.
@@ -190,6 +192,7 @@ pub(crate) fn sender(message: &Message) -> Option<ConnId> {
         | Message::Execute { .. }
         | Message::Http { .. }
         | Message::View(_)
+        | Message::ViewWithoutLog(_)
         | Message::AccessChanged(_)
         | Message::Switch(_)
         | Message::Control(_)

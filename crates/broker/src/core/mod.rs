@@ -74,6 +74,8 @@ pub struct Core<S: Storage> {
     pub(crate) records_latency: bool,
     add_log: AddLog,
     add_log_saver: AddLogSaver,
+    /// Queries that wait until the add log is loaded.
+    waiting_views: Vec<View>,
     last_minute: LastMinute,
     history: History,
     redis_queues: RedisQueues,
@@ -96,7 +98,7 @@ impl<S: Storage> Core<S> {
     /// The database cannot be read or written, or its rows are inconsistent.
     pub fn open(mut storage: S, config: EngineConfig, seed: u64, now: Timestamp) -> Result<Core<S>, CoreError> {
         let (engine, effects) = restored(&mut storage, config, seed, now, false)?;
-        let (add_log_saver, add_log) = AddLogSaver::load(&storage, now);
+        let (add_log_saver, add_log) = AddLogSaver::open(&storage, now);
         let mut core = Core {
             storage,
             engine,
@@ -106,6 +108,7 @@ impl<S: Storage> Core<S> {
             records_latency: true,
             add_log,
             add_log_saver,
+            waiting_views: Vec::new(),
             last_minute: LastMinute::default(),
             history: History::new(now),
             redis_queues: RedisQueues::default(),
@@ -123,10 +126,10 @@ impl<S: Storage> Core<S> {
 
         core.sync_rule_cache();
         core.history.count_outcomes(&effects.finished);
-        effects.attempts.into_iter().for_each(|event| core.add_log.record_attempt(event, |_| None));
+        effects.attempts.into_iter().for_each(|event| core.record_attempt(event));
         for record in effects.adds {
             core.history.of(&record.add.spec.queue).count_adds(record.decision.code, 1);
-            core.add_log.record(now, LoggedAdd::Decided(record), AddSource::Broker, 0);
+            core.change_log(1, move |log| _ = log.record(now, LoggedAdd::Decided(record), AddSource::Broker, 0));
         }
         core.save_add_log(now);
         Ok(core)
@@ -281,7 +284,7 @@ impl<S: Storage> Core<S> {
             // The turn runner removes these first, because a core cannot replace itself.
             Message::Switch(_) | Message::Control(_) => {}
             Message::ClearLog => {
-                self.add_log.clear();
+                self.change_log(0, AddLog::clear);
                 turn.end.changed = true;
             }
             Message::Execute { command, respond_to } | Message::Http { command, respond_to, .. } => {
@@ -297,7 +300,8 @@ impl<S: Storage> Core<S> {
             }
             Message::InvalidAdd(invalid) => self.log_invalid_add(now, *invalid, turn),
             Message::Alert(alert) => turn.alerts.push(*alert),
-            Message::View(view) => turn.views.push(view),
+            Message::View(view) => self.waiting_views.push(view),
+            Message::ViewWithoutLog(view) => turn.views.push(view),
             Message::Stop => {
                 // Release jobs as on a disconnect, so that a clean shutdown does not cost them an attempt.
                 let mut conns: Vec<ConnId> = outbox.conns().collect();
@@ -413,7 +417,10 @@ impl<S: Storage> Core<S> {
         }
     }
 
-    fn respond_to_views(&self, now: Timestamp, views: Vec<View>) {
+    fn respond_to_views(&mut self, now: Timestamp, mut views: Vec<View>) {
+        if !self.add_log_saver.is_loading() {
+            views.append(&mut self.waiting_views);
+        }
         if views.is_empty() {
             return;
         }

@@ -20,12 +20,12 @@ impl<S: Storage> Core<S> {
             match event {
                 ScriptEvent::Add(add, source) => {
                     add.decision.into_iter().for_each(|code| self.history.count_scripted_add(&add.queue, code));
-                    self.add_log.record_scripted(now, add, source);
+                    self.change_log(1, move |log| log.record_scripted(now, add, source));
                 }
                 ScriptEvent::Finished(queue, outcome) => self.history.count_scripted_outcome(&queue, outcome),
-                ScriptEvent::Job(event) => self.add_log.record_scripted_event(*event),
-                ScriptEvent::Disconnected(conn) => self.add_log.record_disconnect(conn, now),
-                ScriptEvent::Flushed(database) => self.add_log.remove_database(database),
+                ScriptEvent::Job(event) => self.change_log(0, |log| log.record_scripted_event(*event)),
+                ScriptEvent::Disconnected(conn) => self.change_log(0, move |log| log.record_disconnect(conn, now)),
+                ScriptEvent::Flushed(database) => self.change_log(0, move |log| log.remove_database(database)),
             }
         }
         self.save_add_log(now);

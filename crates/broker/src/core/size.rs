@@ -28,6 +28,7 @@ impl Size {
             | Message::Execute { .. }
             | Message::Http { .. }
             | Message::View(_)
+            | Message::ViewWithoutLog(_)
             | Message::AccessChanged(_)
             | Message::Switch(_)
             | Message::Control(_)

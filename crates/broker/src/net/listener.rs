@@ -151,7 +151,7 @@ pub async fn accept(socket: TcpListener, listener: Arc<Listener>, mut close: one
         // The core may have stopped.
         let _ = listener
             .inbox
-            .send(Message::View(Box::new(move |core| core.redis_queues.is_port_shared.set(serves_redis))));
+            .send(Message::ViewWithoutLog(Box::new(move |core| core.redis_queues.is_port_shared.set(serves_redis))));
     }
     loop {
         if without_pause == ACCEPT_BATCH_MAX {

@@ -117,12 +117,10 @@ pub enum JobStep {
 }
 
 impl JobStep {
-    /// Converts a step of a bunqueue job. `client` looks up a connection.
-    pub(crate) fn from_engine(change: Transition, client: impl FnOnce(ConnId) -> Option<AddSource>) -> JobStep {
+    /// Converts a step of a bunqueue job. `client` is the one that has started the job.
+    pub(crate) fn from_engine(change: Transition, client: Option<AddSource>) -> JobStep {
         match change {
-            Transition::Started { conn, owner, .. } => {
-                JobStep::Started(Worker { name: owner, client: conn.and_then(client) })
-            }
+            Transition::Started { owner, .. } => JobStep::Started(Worker { name: owner, client }),
             Transition::Error { message, stack } => {
                 JobStep::Error { message, stack: (!stack.is_empty()).then(|| stack.join("\n")), conn: None }
             }

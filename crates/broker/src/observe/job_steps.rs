@@ -46,9 +46,9 @@ impl AddLog {
         self.record_step(location, at, step.event_kind(), step);
     }
 
-    /// `client` looks up a connection.
+    /// `client` is the one that has started the job.
     #[inline]
-    pub(crate) fn record_attempt(&mut self, event: AttemptEvent, client: impl FnOnce(ConnId) -> Option<AddSource>) {
+    pub(crate) fn record_attempt(&mut self, event: AttemptEvent, client: Option<AddSource>) {
         if let Transition::Started { identity: Some(job), .. } = &event.change {
             self.clear_late(Name::Job(&job.id), &job.queue, job.key.as_deref());
         }

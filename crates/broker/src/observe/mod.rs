@@ -4,6 +4,7 @@ mod add_entry;
 mod add_groups;
 mod add_list;
 pub mod add_log;
+mod add_log_loader;
 mod add_ring;
 mod add_trace;
 pub(crate) mod change_hints;

@@ -4,7 +4,8 @@
 //! stored log is behind. After a crash, numbering continues above those numbers, and the unsaved part becomes a [`LogGap`].
 
 use crate::observe::add_log::{AddEntry, AddLog};
-use crate::observe::stored_entry::{decode_all, encode};
+use crate::observe::add_log_loader::AddLogLoader;
+use crate::observe::stored_entry::encode;
 use crate::observe::unsaved::Saved;
 use onceover_backend::record::LogGap;
 use onceover_engine::time::{Millis, Timestamp};
@@ -50,54 +51,81 @@ pub(crate) struct AddLogSaver {
     /// The value of [`AddLog::changes`] at the last save.
     changes: u64,
     has_failed: bool,
+    /// Nothing is saved until the stored entries are loaded.
+    loader: Option<AddLogLoader>,
 }
 
 impl AddLogSaver {
-    pub(crate) fn load(storage: &impl Storage, now: Timestamp) -> (AddLogSaver, AddLog) {
+    /// Starts loading the log. [`AddLogSaver::save_due`] loads what is left.
+    pub(crate) fn open(storage: &impl Storage, now: Timestamp) -> (AddLogSaver, AddLog) {
         let mut log = AddLog::default();
-        let stored = match storage.load_add_log() {
-            Ok(stored) => stored,
+        match AddLogSaver::read(storage, now, &mut log) {
+            Ok(saver) => (saver, log),
             Err(error) => {
-                tracing::warn!(%error, "cannot load the add log; new adds will be logged only in memory");
-                return (AddLogSaver::default(), log);
+                warn_about_loading(&error);
+                (AddLogSaver::default(), log)
             }
+        }
+    }
+
+    fn read(storage: &impl Storage, now: Timestamp, log: &mut AddLog) -> Result<AddLogSaver, StoreError> {
+        let is_enabled = storage.file().is_some();
+        let stored = storage.load_add_log_state()?.and_then(|json| serde_json::from_str::<State>(&json).ok());
+        let Some(mut state) = stored else {
+            // An older format numbered its rows differently, and only its entries have the sequence numbers.
+            let mut loader = AddLogLoader::new(now, u64::MAX);
+            while loader.step(log, storage)? {
+                log.needs_rewrite = true;
+            }
+            let state = State { reserved: log.newest_seq(), complete_through: log.newest_seq(), ..State::default() };
+            return Ok(AddLogSaver { is_enabled, state, ..AddLogSaver::default() });
         };
-        let state = stored.state.and_then(|json| serde_json::from_str::<State>(&json).ok());
-        // An older format numbered its rows differently.
-        log.needs_rewrite = state.is_none() && !stored.adds.is_empty();
-        let mut state = state.unwrap_or_default();
         log.gaps = std::mem::take(&mut state.gaps);
         log.set_last_evicted(state.last_evicted);
-        for entry in decode_all(stored.adds) {
-            match entry {
-                Ok(entry) if entry.seq > log.newest_seq() => log.restore(entry, now),
-                _ => log.needs_rewrite = true,
-            }
-        }
-        log.skip_to(state.reserved);
         if let Some(since) = state.behind_since.take() {
-            log.add_gap(LogGap {
-                after: state.complete_through,
-                before: log.newest_seq() + 1,
-                from: since.0,
-                to: now.0,
-            });
+            log.add_gap(LogGap { after: state.complete_through, before: state.reserved + 1, from: since.0, to: now.0 });
         }
-        state.complete_through = log.newest_seq();
-        state.reserved = log.newest_seq();
-        let is_enabled = storage.file().is_some();
-        (AddLogSaver { is_enabled, state, changes: log.changes, ..AddLogSaver::default() }, log)
+        state.complete_through = state.reserved;
+        let loader = Some(AddLogLoader::new(now, state.reserved));
+        let mut saver = AddLogSaver { is_enabled, state, loader, ..AddLogSaver::default() };
+        saver.load_step(log, storage);
+        Ok(saver)
+    }
+
+    pub(crate) fn is_loading(&self) -> bool {
+        self.loader.is_some()
+    }
+
+    pub(crate) fn finish_loading(&mut self, log: &mut AddLog, storage: &impl Storage) {
+        while self.is_loading() {
+            self.load_step(log, storage);
+        }
+    }
+
+    /// Changes the log now, or else when it has been loaded. The change must record `adds` adds.
+    #[inline]
+    pub(crate) fn change(&mut self, log: &mut AddLog, adds: u64, change: impl FnOnce(&mut AddLog) + Send + 'static) {
+        match &mut self.loader {
+            Some(loader) => loader.postpone(adds, Box::new(change)),
+            None => change(log),
+        }
+    }
+
+    /// Returns the highest sequence number, including the adds that wait for the log to be loaded.
+    #[inline]
+    pub(crate) fn newest_seq(&self, log: &AddLog) -> u64 {
+        self.loader.as_ref().map_or(log.newest_seq(), |loader| loader.newest_seq)
     }
 
     /// Returns when [`AddLogSaver::save_due`] has work to do.
     pub(crate) fn due_at(&self) -> Option<Timestamp> {
-        self.due_at
+        if self.is_loading() { Some(Timestamp::default()) } else { self.due_at }
     }
 
     /// Announces a commit after which the log will change, by at most this many adds.
     #[inline]
     pub(crate) fn before_commit(&mut self, now: Timestamp, adds: usize, log: &AddLog, storage: &mut impl Storage) {
-        let newest = log.newest_seq() + adds as u64;
+        let newest = self.newest_seq(log) + adds as u64;
         if self.is_enabled && (self.state.behind_since.is_none() || newest > self.state.reserved) {
             self.announce(now, newest);
             storage.stage_add_log_state(to_json(&self.state, log));
@@ -107,13 +135,20 @@ impl AddLogSaver {
     /// Saves a part of the changes if that is due. Call this whenever the log may have changed, with no transaction open.
     #[inline]
     pub(crate) fn save_due(&mut self, now: Timestamp, log: &mut AddLog, storage: &mut impl Storage) {
-        if self.is_enabled && (self.due_at.is_some() || log.changes != self.changes || log.is_erasing()) {
+        if self.is_loading() {
+            self.load_step(log, storage);
+        }
+        if self.is_enabled
+            && !self.is_loading()
+            && (self.due_at.is_some() || log.changes != self.changes || log.is_erasing())
+        {
             self.check(now, log, storage);
         }
     }
 
     /// Saves everything, and gives back the unused sequence numbers.
     pub(crate) fn close(&mut self, log: &mut AddLog, storage: &mut impl Storage) {
+        self.finish_loading(log, storage);
         let is_current = self.due_at.is_none() && self.state.reserved == log.newest_seq() && !log.is_erasing();
         if !self.is_enabled || is_current {
             return;
@@ -121,6 +156,20 @@ impl AddLogSaver {
         self.state.reserved = log.newest_seq();
         if let Err(error) = self.save(UNLIMITED, true, log, storage) {
             tracing::warn!(%error, "cannot save the newest entries of the add log");
+        }
+    }
+
+    fn load_step(&mut self, log: &mut AddLog, storage: &impl Storage) {
+        let Some(mut loader) = self.loader.take() else { return };
+        match loader.step(log, storage) {
+            Ok(true) => self.loader = Some(loader),
+            Ok(false) => loader.finish(log),
+            Err(error) => {
+                warn_about_loading(&error);
+                self.is_enabled = false;
+                self.due_at = None;
+                loader.finish(log);
+            }
         }
     }
 
@@ -187,6 +236,10 @@ impl AddLogSaver {
         self.state = state;
         Ok(())
     }
+}
+
+fn warn_about_loading(error: &StoreError) {
+    tracing::warn!(%error, "cannot load the add log; new adds will be logged only in memory");
 }
 
 /// Encodes entries until the budget is used up. Also returns whether none was left.

@@ -73,21 +73,25 @@ struct Saving {
 }
 
 impl Saving {
-    fn open(folder: tempfile::TempDir, now: Timestamp) -> Saving {
+    fn open(folder: tempfile::TempDir, now: Timestamp, is_loaded: bool) -> Saving {
         let store = SqliteStore::open(&folder.path().join("onceover.db")).unwrap();
-        let (saver, log) = AddLogSaver::load(&store, now);
+        let (mut saver, mut log) = AddLogSaver::open(&store, now);
+        if is_loaded {
+            saver.finish_loading(&mut log, &store);
+        }
         Saving { folder, store, saver, log, now }
     }
 
     fn new() -> Saving {
-        Saving::open(tempfile::tempdir().unwrap(), AT)
+        Saving::open(tempfile::tempdir().unwrap(), AT, true)
     }
 
     fn add(&mut self, adds: Vec<LoggedAdd>) {
         self.saver.before_commit(self.now, adds.len(), &self.log, &mut self.store);
         self.store.commit_keyspace(&[]).unwrap();
         for add in adds {
-            self.log.record(self.now, add, AddSource::App, 12);
+            let now = self.now;
+            self.saver.change(&mut self.log, 1, move |log| _ = log.record(now, add, AddSource::App, 12));
         }
         self.saver.save_due(self.now, &mut self.log, &mut self.store);
     }
@@ -101,7 +105,7 @@ impl Saving {
 
     fn crash(self) -> Saving {
         drop(self.store);
-        Saving::open(self.folder, self.now.plus(Millis(1)))
+        Saving::open(self.folder, self.now.plus(Millis(1)), true)
     }
 
     fn restart(mut self) -> Saving {
@@ -184,7 +188,7 @@ fn a_later_step_of_a_saved_job_is_saved() {
     log.wait(1);
     log.saver.before_commit(log.now, 0, &log.log, &mut log.store);
     let change = Transition::Started { conn: None, owner: Some("mailer".into()), identity: None };
-    log.log.record_attempt(AttemptEvent { at: AT, generation: Generation(9), change, adds_before: 0 }, |_| None);
+    log.log.record_attempt(AttemptEvent { at: AT, generation: Generation(9), change, adds_before: 0 }, None);
     log.wait(1);
     let log = log.crash();
     let run = log.log.get(1).unwrap().recorded_job().unwrap().runs.remove(0);
@@ -198,10 +202,10 @@ fn evicted_and_cleared_entries_leave_the_file() {
     log.wait(1);
     log.add(vec![invalid(); ADD_LOG_ENTRIES_MAX]);
     log.wait(1);
-    assert_eq!(log.store.load_add_log().unwrap().adds[0].number, 11);
+    assert_eq!(log.store.load_adds(0, 1).unwrap()[0].number, 11);
     log.log.clear();
     log.saver.save_due(log.now, &mut log.log, &mut log.store);
-    assert_eq!(log.store.load_add_log().unwrap().adds, []);
+    assert_eq!(log.store.load_adds(0, 1).unwrap(), []);
     assert!(log.restart().log.newest_seq() > ADD_LOG_ENTRIES_MAX as u64);
 }
 
@@ -213,4 +217,23 @@ fn an_unreadable_entry_is_skipped() {
     let written = [StoredAdd { number: 2, entry: "damaged".to_owned(), payload: None }];
     log.store.save_add_log(&AddLogChange { written: &written, ..AddLogChange::default() }).unwrap();
     assert_eq!(log.crash().log.iter().map(|entry| entry.seq).collect::<Vec<_>>(), [3, 1]);
+}
+
+#[test]
+fn changes_during_loading_follow_the_stored_entries() {
+    let mut log = Saving::new();
+    log.add(vec![full(100_000); 30]);
+    let Saving { folder, store, now, .. } = log.restart();
+    drop(store);
+    let mut log = Saving::open(folder, now, false);
+    log.add(vec![invalid()]);
+    let change = Transition::Started { conn: None, owner: None, identity: None };
+    let event = AttemptEvent { at: AT, generation: Generation(9), change, adds_before: 0 };
+    log.saver.change(&mut log.log, 0, |log| log.record_attempt(event, None));
+    assert!(log.saver.is_loading() && log.log.len() < 30);
+    assert_eq!(log.saver.newest_seq(&log.log), 31);
+    log.wait(10);
+    let log = log.crash();
+    assert_eq!((log.log.len(), log.log.gaps()), (31, &[][..]));
+    assert_eq!(log.log.iter().filter(|entry| entry.record.is_some()).count(), 1);
 }

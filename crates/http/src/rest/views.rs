@@ -114,7 +114,7 @@ async fn view(rest: &Rest, query: impl FnOnce(&CoreView<'_>) -> Value + Send + '
 
 async fn health(State(rest): Shared, connection: Option<Extension<Connection>>, headers: HeaderMap) -> Response {
     let may_see_details = rest.may_see_details(&headers, connection.as_deref());
-    match rest.broker.view(monitor::health).await {
+    match rest.broker.view_without_log(monitor::health).await {
         Ok((is_healthy, body)) => {
             let status = if is_healthy { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
             let body = if may_see_details { body } else { json!({ "ok": is_healthy, "status": body["status"] }) };
@@ -125,8 +125,10 @@ async fn health(State(rest): Shared, connection: Option<Extension<Connection>>, 
 }
 
 async fn ready(State(rest): Shared, connection: Option<Extension<Connection>>, headers: HeaderMap) -> Response {
-    let readiness =
-        rest.broker.view(|core| core.write_error.is_none().then_some(()).ok_or_else(|| monitor::storage(core))).await;
+    let readiness = rest
+        .broker
+        .view_without_log(|core| core.write_error.is_none().then_some(()).ok_or_else(|| monitor::storage(core)))
+        .await;
     match readiness {
         Ok(Ok(())) => respond(StatusCode::OK, &JsonResponse::ok(json!({ "ready": true }))),
         Ok(Err(storage)) => {
