@@ -142,6 +142,7 @@ EXTENDED = [
     Stage("ends", "Quitting by any method does not cost an active job an attempt", files("window", "ends"), programs=BOTH_PROGRAMS),
     Stage("storage", "Full disks, backups, and deleted, moved, unrecognized or externally modified databases",
           files("faults", "storage full_disk locked data_file formats")),
+    Stage("actions", "Edited replays, schedule runs, requeues and changes to flows, locally and on Redis", ["actions", "browser/test_bullmq_actions.py"]),
     Stage("record", "The add log has every add and run, survives crashes, and keeps removed jobs", ["record", "browser/test_record.py"]),
     Stage("time", "System clock jumps", files("faults", "time")),
     Stage("alerts", "The alert log and mutes survive crashes, long stops and resets", files("faults", "alerts")),

@@ -22,12 +22,12 @@ pub fn run(bytes: &[u8]) {
 }
 
 /// Returns the requests in a stream that arrives `step` bytes at a time.
-fn parse(stream: &[u8], step: usize) -> (Vec<Vec<&[u8]>>, Option<ParseError>) {
+fn parse(stream: &[u8], step: usize) -> (Vec<Vec<Vec<u8>>>, Option<ParseError>) {
     let (mut parser, mut requests, mut start, mut end) = (Parser::default(), Vec::new(), 0, 0);
     loop {
         match parser.parse(&stream[start..end], REQUEST_BYTES) {
             Ok(Some((words, len))) => {
-                requests.push(words);
+                requests.push(words.into_iter().map(Vec::from).collect());
                 start += len;
             }
             Ok(None) if end < stream.len() => end = end.saturating_add(step).min(stream.len()),

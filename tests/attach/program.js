@@ -63,6 +63,8 @@ const ACTIONS = {
   /** Adds `count` jobs with each of the options. */
   many: async (queue, { count, options }) => void (await queue.addBulk(options.flatMap(opts => Array(count).fill({ name: 'ship', data: {}, opts })))),
   promote: async (queue, { id }) => void (await (await queue.getJob(id)).promote()),
+  requeue: async (queue, { id }) => void (await (await queue.getJob(id)).moveToWait('maker')),
+  progress: async (queue, { id, value }) => void (await (await queue.getJob(id)).updateProgress(value)),
   remove: async (queue, { id }) => void (await (await queue.getJob(id)).remove()),
   state: async (queue, { id }) => (await queue.getJob(id))?.getState(),
   /** Adds at a steady rate, half of which a key absorbs. */

@@ -16,8 +16,8 @@ def test_a_removed_job_can_be_found_and_replayed(page):
     page.at("jobs.row", state="failed").click()
     expect(page.at("jobs.answer")).to_contain_text("Failed, removed")
     expect(page.at("jobs.life.stack")).to_have_count(3)
-    expect(page.at("jobs.action.retry")).to_have_count(0)
-    page.at("jobs.action.replay").click()
+    expect(page.at("jobs.retry")).to_have_count(0)
+    page.at("jobs.replay").click()
     page.at("composer.send").click()
     until("the job is added again", lambda: [row["name"] for row in page.broker.rpc({"type": "jobs", "limit": 9})["rows"]] == ["refund"])
 

@@ -3,15 +3,19 @@ import json
 import shlex
 import subprocess
 from dataclasses import dataclass, field, replace
+from urllib.error import HTTPError
 
-from conformance.drivers import TOKEN
+from conformance.drivers import HOUR, TOKEN
 from kit.assertions import PATIENCE_S
 from kit.broker import program
-from previews.scenario import ACTIONS
+from previews.scenario import ACTIONS, PARTS, UI_ACTIONS
 from previews.world import REPLAY
 
 # The states in which a job is worth trying an action on. Onceover may still refuse.
 STATES = {"retry": {"failed", "completed"}, "promote": {"delayed"}, "clean": {"completed", "failed", "waiting", "delayed"}}
+STATES["requeue"] = {"active"}
+# The decision that each result of a replay reports. The first match counts.
+RESULTS = {"which replaced": "replaced", "Created": "created", "Deferred": "next.held", "TTL was reset": "extended", "Deduplicated": "existing.key"}
 
 
 @dataclass
@@ -31,11 +35,14 @@ class Action:
 def choose(world):
     """Returns the scenario's action, or else the next kind of action that has a target."""
     scenario = world.scenario
-    start = ACTIONS.index(scenario.action)
-    for kind in ACTIONS[start:] + ACTIONS[:start]:
+    kinds = UI_ACTIONS if scenario.action in UI_ACTIONS else ACTIONS
+    start = kinds.index(scenario.action)
+    for kind in kinds[start:] + kinds[:start]:
         jobs = sorted(label for label, state in world.before.items() if state in STATES.get(kind, {state}))
         if kind == "retry":
             jobs += [label for label in jobs if world.before[label] == "failed"] * 2
+        if kind == "remove_flow":
+            jobs = [label for label in jobs if world.adds[label].children or world.adds[label].queue == PARTS]
         if kind in ("release", "fix"):
             jobs = sorted(label for label in world.ids if world.owner(world.adds[label]) == label
                           or (kind == "fix" and world.adds[label].id and label in world.before))
@@ -116,3 +123,57 @@ class LocalUi(CommandLine):
         self.action.preview = preview["text"]
         if self._rpc("releaseKey", **{name: preview[name] for name in ("queue", "key", "ownerId", "generation")})["ok"]:
             self.action.changed = {self.action.chosen}
+
+
+class ConnectionUi(CommandLine):
+    """The UI on a connection to Redis. `host` is the broker that serves the UI."""
+
+    def __init__(self, host, world, action):
+        super().__init__(world, action)
+        self.host, self.id = host, f"bull:{self.queue}/{self.job}"
+        self.at = host.rpc({"type": "openPlace", "address": world.driver.address()})["address"]
+        self._rpc("allowChanges", allowed=True)
+
+    def _rpc(self, kind, **fields):
+        """Returns None if the request is refused."""
+        try:
+            return self.host.rpc({"type": kind, "at": self.at, **fields})
+        except HTTPError as error:
+            refusal = json.load(error)
+        assert refusal["code"] == "refused", refusal
+        self.action.preview += refusal["message"]
+        return None
+
+    def _preview(self, action, **fields):
+        return self._rpc("jobsPreview", action=action, jobs={"by": "ids", "ids": [self.id]}, **fields)
+
+    def requeue(self):
+        preview = self._preview("return")
+        self.action.preview = preview["note"]
+        if self._rpc("returnJob", id=self.id, plan=preview["plan"])["ok"]:
+            self.world.active.remove(self.action.chosen)
+            self.action.changed = {self.action.chosen}
+
+    def remove_flow(self):
+        if preview := self._rpc("removeFlowPreview", id=self.id):
+            self.action.kind, self.action.preview = "remove", f"{preview['text']} {preview['warning']}"
+            self._rpc("removeFlow", id=self.id, plan=preview["plan"])
+            self.action.changed = {label for label in self.world.before if not self.world.state(label)}
+            assert f"has {len(self.action.changed)} job" in preview["text"], (preview, self.action.changed)
+
+    def edited_replay(self):
+        """Gives the add the key `k1` instead of its job ID, and one of the library's options."""
+        if not (original := self._preview("replay")):
+            return
+        options = [(), *((name,) for name in self.world.library.strategies)]
+        strategy = options[self.world.scenario.pick % len(options)]
+        edits = {"jobId": None, "dedupId": "k1", "ttlMs": HOUR} | {name: name in strategy for name in self.world.library.strategies}
+        fields = {"edited": original["prediction"]["original"] | edits, "dataText": json.dumps({"label": REPLAY})}
+        preview = self._preview("replay", **fields)
+        self.action.kind, self.action.preview = "replay", f"{preview['prediction']['why']} {preview['note']}"
+        self.world.adds[REPLAY] = replace(self.add, label=REPLAY, id=None, key="k1", ttl=HOUR, strategy=strategy)
+        result = self._rpc("replayJob", id=self.id, plan=preview["plan"], **fields)
+        self.action.decision = next(decision for text, decision in RESULTS.items() if text in result["message"])
+        if result["ok"]:
+            self.world.ids[REPLAY] = result["jobId"].rsplit("/", 1)[1]
+        self.action.changed = {REPLAY}

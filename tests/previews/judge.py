@@ -93,6 +93,8 @@ class Trial:
             return True
         if self.action.kind == "promote":
             return label in {NEXT, *self.action.changed} and "`replace` are discarded" in self.action.preview
+        if label == NEXT and self._says("or outlast it"):
+            return True
         if label == NEXT:
             return any(self._explains_next_add(blocker) for blocker in {self.world.blocker, self.control.blocker} - {None})
         if label in self._ancestors():
@@ -125,6 +127,8 @@ class Trial:
         for label in action.changed:
             if action.kind in ("remove", "clean") and self.fates[label][0] > (world.before[label] == "active"):
                 yield f"{label} ran after its removal"
+            if action.kind == "requeue" and self.fates[label][0] < 2 and self.fates[label][1] != "unrun" and "replace" not in self.next_add.strategy:
+                yield f"{label} did not run again"
             if action.kind in ("retry", "promote") and not self.fates[label][0] and not self._may_not_run(label):
                 yield f"{label} did not run"
         if self.kept_keys and (action.kind == "release" or (action.kind == "remove" and "release any key" in action.preview)):

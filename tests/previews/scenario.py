@@ -10,6 +10,8 @@ KEYS, IDS = ["k1", "k1", "k2"], ["id1", "id2"]
 QUEUES = MAIN, PARTS = "main", "parts"
 FAILURE_OPTIONS = [None, None, "failParentOnFailure", "ignoreDependencyOnFailure", "continueParentOnFailure", "removeDependencyOnFailure"]
 ACTIONS = ["retry", "retry", "retry", "remove", "replay", "release", "fix", "promote", "clean"]
+# Only the UI has these.
+UI_ACTIONS = ["requeue", "remove_flow", "edited_replay"]
 
 
 @dataclass(frozen=True)

@@ -1,16 +1,18 @@
 """Checks previews against what really happens; see judge.py. PREVIEW_SEEDS=FIRST-LAST plays other scenarios, such as 1-2000."""
 import os
 from collections import Counter
+from dataclasses import replace
+from functools import partial
 
 import pytest
 
 from conformance.driver_bull import Bull
 from conformance.drivers import HOUR, BullMq, Bunqueue, Onceover
 from kit.assertions import contains
-from previews.front_ends import CommandLine, LocalUi
+from previews.front_ends import CommandLine, ConnectionUi, LocalUi
 from previews.judge import Trial
 from previews.libraries import OnBroker, OnRedis
-from previews.scenario import EXPIRED, PARTS, Add, Scenario, Step, generate
+from previews.scenario import EXPIRED, PARTS, UI_ACTIONS, Add, Scenario, Step, generate
 
 SERVERS = {
     "bullmq5": (CommandLine, OnRedis, BullMq, "bullmq5"),
@@ -84,3 +86,19 @@ def test_rare_scenarios(try_on, server, case):
         trial = try_on(server, Scenario(steps, action, is_all=is_all, is_next_early=action != "retry"))
         assert not trial.faults(), trial.describe()
         contains(trial.action.preview, warning)
+
+
+@pytest.mark.parametrize("server", ["bullmq5", "bullmq6", "bull4"])
+def test_actions_of_the_ui(running, broker, server):
+    library = OnRedis(running(*SERVERS[server][2:]))
+    failures, applied = [], Counter()
+    for seed in SEEDS:
+        scenario = replace(generate(seed, library), action=UI_ACTIONS[seed % len(UI_ACTIONS)])
+        trial = Trial(library, partial(ConnectionUi, broker), scenario)
+        if faults := trial.faults():
+            failures.append(f"seed {seed}: {'; '.join(faults)}\n{trial.describe()}")
+        if trial.action and trial.action.changed:
+            applied[trial.action.kind] += 1
+    if failures:
+        pytest.fail("\n".join(failures), pytrace=False)
+    assert len(applied) == 2 + library.has_flows, applied

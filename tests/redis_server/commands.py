@@ -43,6 +43,7 @@ LPUSH list m [m m]; RPUSH list m [m m]; RPUSH list m m m m; LPUSHX list m; RPUSH
 LINDEX list n; LSET list n m; LRANGE list n n; LTRIM list n n; LREM list n m; LINSERT list BEFORE|AFTER m m; RPOPLPUSH list list
 LPOS list m [RANK n] [COUNT count] [MAXLEN count]; LMOVE list list LEFT|RIGHT LEFT|RIGHT
 SADD set m [m m]; SREM set m [m]; SCARD set; SISMEMBER set m; SMISMEMBER set m m; SMEMBERS set; SMOVE set set m; SPOP set 0|100
+SRANDMEMBER set 0|100
 SUNION set set; SINTER set set; SDIFF set set; SSCAN set 0 COUNT 1000; SUNIONSTORE|SINTERSTORE|SDIFFSTORE set set [set]
 COPY key key [DB db] [REPLACE]; ZDIFF 2 zset zset|set [WITHSCORES]; ZDIFFSTORE zset 2 zset zset; SPUBLISH m m
 ZUNION|ZINTER 2 zset zset|set [WEIGHTS 1 2] [AGGREGATE MIN|AGGREGATE MAX] [WITHSCORES]
@@ -59,7 +60,7 @@ XREAD [COUNT count] STREAMS stream id|$; XREAD STREAMS x1 x2 id id; PING [m]; EC
 """
 # These would wait, except in a transaction.
 BLOCKING = "BLPOP|BRPOP list list 0; BRPOPLPUSH list list 1; BLMOVE list list LEFT|RIGHT LEFT 0.5; BZPOPMIN|BZPOPMAX zset zset 0"
-UNORDERED = {"KEYS", "SMEMBERS", "SUNION", "SINTER", "SDIFF", "SPOP", "HKEYS", "HVALS"}
+UNORDERED = {"KEYS", "SMEMBERS", "SUNION", "SINTER", "SDIFF", "SPOP", "SRANDMEMBER", "HKEYS", "HVALS"}
 # Redis and Valkey agree only on the code of these errors.
 REWORDED_ERRORS = re.compile(rb"arguments must be strings or integers|can not be nested|inside MULTI|inside a transaction")
 

@@ -24,6 +24,8 @@
   import { startConnections } from './connections/open.svelte';
   import UnavailableScreen from './connections/UnavailableScreen.svelte';
   import Lazy from './controls/Lazy.svelte';
+  import PlannedChangeDialog from './components/PlannedChangeDialog.svelte';
+  import { plannedChange } from './lib/plannedChange.svelte';
   import JobChangeDialog from './jobs/JobChangeDialog.svelte';
   import { jobChange } from './jobs/jobChanges';
   import UnblockDialogs from './keys/UnblockDialogs.svelte';
@@ -245,6 +247,9 @@
   <RemoteCodeDialog />
   <LeftAloneDialog />
   {#key jobChange.pending}{#if jobChange.pending}<JobChangeDialog pending={jobChange.pending} />{/if}{/key}
+  {#key plannedChange.pending}{#if plannedChange.pending}<PlannedChangeDialog
+        pending={plannedChange.pending}
+      />{/if}{/key}
   <UnblockDialogs />
   <AllowDialog />
   <AlertsPanel />

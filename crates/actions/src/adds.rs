@@ -1,13 +1,14 @@
 //! Adds jobs and replays adds.
 
+use crate::why::recent_adds;
 use crate::{ActionError, queue_name};
 use onceover_backend::{
-    AddJob, AddResult, AddTarget, Backend, Decision, Error, ErrorKind, Guarded, Job, Loss, NewJob, Plan, ReplayJob,
-    ReplaySource,
+    Add, AddJob, AddResult, AddTarget, Backend, Capability, Decision, Error, ErrorKind, Guarded, Job, Loss, NewJob,
+    Plan, QueueName, ReplayEdits, ReplayJob, ReplaySource,
 };
 use onceover_engine::time::Millis;
 use onceover_explain::text::decision::add_result_sentence;
-use onceover_explain::text::words::{code, exact_duration, visible_sentence};
+use onceover_explain::text::words::{code, exact_duration, visible, visible_sentence};
 use serde::de::IgnoredAny;
 
 /// The result of an add or a replay.
@@ -131,7 +132,54 @@ pub fn twin_warning(plan: &ReplayJob) -> Option<String> {
 /// The payload is not valid JSON, the job cannot be replayed, or the request failed.
 pub async fn plan_replay(backend: &Guarded, job: &Job, payload: Option<&str>) -> Result<Plan<ReplayJob>, Error> {
     payload.map(check_payload).transpose()?;
-    backend.plan_replay(ReplaySource::Job(Box::new(job.clone())), payload.map(str::to_owned)).await
+    backend
+        .plan_replay(ReplaySource::Job(Box::new(job.clone())), ReplayEdits::with_data(payload.map(str::to_owned)))
+        .await
+}
+
+/// Plans to send the add log's entry `number` again, with `payload` (JSON) instead of its own if given. Changes nothing.
+///
+/// # Errors
+/// The server has no add log, the queue has no such entry, or the entry cannot be replayed.
+pub async fn plan_logged_replay(
+    backend: &Guarded,
+    queue: &str,
+    number: u64,
+    payload: Option<&str>,
+) -> Result<Plan<ReplayJob>, ActionError> {
+    payload.map(check_payload).transpose()?;
+    if !has_add_log(backend) {
+        let message = format!("{} has no add log. Replay a job by its ID instead.", backend.title());
+        return Err(Error::new(ErrorKind::Forbidden, message).into());
+    }
+    let wanted = Add::new(backend.add_target(queue).await?.queue, 0, number.to_string(), Decision::Unknown);
+    let Some(add) = backend.load_add(&wanted).await? else {
+        return Err(ActionError::Refused(format!("The add log has no add #{number} in {}.", visible(queue))));
+    };
+    if add.links.is_none() || (payload.is_none() && add.data.as_ref().is_some_and(|data| !data.is_loaded())) {
+        let message = format!("Add #{number} cannot be replayed, because it was invalid or only part of it was kept.");
+        return Err(ActionError::Refused(message));
+    }
+    Ok(backend
+        .plan_replay(ReplaySource::Add(Box::new(add)), ReplayEdits::with_data(payload.map(str::to_owned)))
+        .await?)
+}
+
+/// Returns whether [`Add::id`] is the number of an entry in a broker's add log.
+pub fn has_add_log(backend: &dyn Backend) -> bool {
+    backend.capabilities().supports(Capability::DuplicatePayloads)
+}
+
+/// Returns the newest add with one of these keys or job IDs that the job `owner` made a duplicate, unless a later add has created a job.
+pub async fn newest_discarded(backend: &dyn Backend, queue: &QueueName, names: &[&str], owner: &str) -> Option<Add> {
+    let mut found = Vec::new();
+    for name in names.iter().filter(|_| has_add_log(backend)) {
+        let newest = recent_adds(backend, &queue.to_string(), name).await.rows.into_iter().flatten().next();
+        found.extend(
+            newest.filter(|add| add.is_dropped() && add.schedule.is_none() && add.job.as_deref() == Some(owner)),
+        );
+    }
+    found.into_iter().max_by_key(|add| add.at)
 }
 
 /// Sends a planned replay. Deduplication applies as to any other add.

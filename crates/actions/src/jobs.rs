@@ -48,6 +48,7 @@ pub fn past_tense(change: JobChange) -> &'static str {
         JobChange::Retry => "retried",
         JobChange::Promote => "promoted",
         JobChange::Remove => "removed",
+        JobChange::Requeue => "requeued",
     }
 }
 

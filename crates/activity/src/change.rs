@@ -21,6 +21,7 @@ impl Verb {
     pub const RETRY: Verb = Verb::new("retry", "Retry", "Retried");
     pub const PROMOTE: Verb = Verb::new("promote", "Promote", "Promoted");
     pub const REMOVE: Verb = Verb::new("remove", "Remove", "Removed");
+    pub const REQUEUE: Verb = Verb::new("return", "Requeue", "Requeued");
     pub const PAUSE: Verb = Verb::new("pause", "Pause", "Paused");
     pub const RESUME: Verb = Verb::new("resume", "Resume", "Resumed");
     pub const RELEASE: Verb = Verb::new("release", "Release", "Released");
@@ -120,6 +121,11 @@ impl Change {
 
     pub fn replay(queue: Option<&str>, job: &str) -> Change {
         Change::named(Verb::new("replay", "Replay", "Replayed"), "the add of job", job).in_queue(queue).confidential()
+    }
+
+    pub fn replay_logged(queue: Option<&str>, seq: u64) -> Change {
+        let change = Change::new(Verb::new("replay", "Replay", "Replayed"), format!("add #{seq}"));
+        change.with_target(seq).in_queue(queue).confidential()
     }
 
     pub fn set_paused(queue: &str, is_paused: bool) -> Change {

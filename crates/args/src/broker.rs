@@ -171,7 +171,7 @@ impl BrokerFlags {
             connection: environment::connection_settings(env)?,
             webhooks: environment::webhook_settings(env)?,
             dedup_window: self.dedup_window.unwrap_or(defaults.dedup_window),
-            explainer: Some(Explainer(logged_sentence)),
+            explainer: Some(Explainer { why: logged_sentence, command: onceover_explain::compose::send::command }),
             serves_redis: !self.no_redis,
             ..defaults
         })

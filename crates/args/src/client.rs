@@ -101,9 +101,17 @@ pub struct ReleaseOptions {
 }
 
 #[derive(Debug, PartialEq, Eq)]
+pub enum ReplayOf {
+    /// The add that created the job with this ID.
+    Job(String),
+    /// The add log's entry with this number.
+    Add(u64),
+}
+
+#[derive(Debug, PartialEq, Eq)]
 pub struct ReplayOptions {
     pub queue: String,
-    pub id: String,
+    pub source: ReplayOf,
     /// JSON that replaces the original payload.
     pub data: Option<String>,
     pub yes: bool,
@@ -238,16 +246,19 @@ pub(crate) enum ClientCommand {
     ))]
     #[command(mut_arg("all", |arg| arg.help("Select all matching jobs in the queue. Requires --state, --find or --filter")))]
     Remove(BulkArgs),
-    /// Add a job again with its original payload and options
-    #[command(override_usage = "onceoverd replay [OPTIONS] --queue <QUEUE> [ADDRESS] <ID>", after_help = footer(
-        &["replay --queue emails 90377", r#"replay --queue emails 90377 --data '{"to": "ada@example.com"}'"#],
-        Some("The job was not found, or the replay created no job"),
+    /// Send an add again with its original payload and options
+    #[command(override_usage = "onceoverd replay [OPTIONS] --queue <QUEUE> [ADDRESS] <ID | --add <NUMBER>>", after_help = footer(
+        &["replay --queue emails 90377", "replay --queue emails --add 12", r#"replay --queue emails 90377 --data '{"to": "ada@example.com"}'"#],
+        Some("The job or add was not found, or the replay created no job"),
     ))]
     Replay {
         #[command(flatten)]
         common: ChangeArgs,
         /// ID of the job
         id: Option<String>,
+        /// Replay this entry of the add log, such as a discarded duplicate. `onceoverd adds` shows the numbers
+        #[arg(long, value_name = "NUMBER", conflicts_with = "id")]
+        add: Option<String>,
         /// Send this payload instead of the original. Use - to read it from stdin
         #[arg(long, value_name = "JSON")]
         data: Option<String>,
@@ -378,9 +389,18 @@ pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
         ClientCommand::Clean(mut args) => {
             (Operation::Clean(args.common.options()?, args.options()?), args.common.server)
         }
-        ClientCommand::Replay { common: ChangeArgs { queue, yes, mut server }, id, data } => {
-            let id = server.take_operand(id).ok_or(NO_ID)?;
-            (Operation::Replay(ReplayOptions { queue, id, data, yes, json: server.json }), server)
+        ClientCommand::Replay { common: ChangeArgs { queue, yes, mut server }, id, add, data } => {
+            let source = match add {
+                Some(number) => ReplayOf::Add(
+                    number
+                        .trim()
+                        .trim_start_matches('#')
+                        .parse()
+                        .or(Err("--add must be the number of an add, such as 12."))?,
+                ),
+                None => ReplayOf::Job(server.take_operand(id).ok_or(NO_ID)?),
+            };
+            (Operation::Replay(ReplayOptions { queue, source, data, yes, json: server.json }), server)
         }
         ClientCommand::Rule(mut args) => {
             (Operation::Rule { action: args.action()?, yes: args.yes, json: args.server.json }, args.server)

@@ -146,6 +146,7 @@ impl BulkArgs {
         let allowed: &[JobState] = match change {
             JobChange::Retry => &[JobState::Failed, JobState::Completed],
             JobChange::Promote => &[JobState::Delayed],
+            JobChange::Requeue => &[JobState::Active],
             JobChange::Remove if all && states.is_empty() && find.is_empty() && filter.is_empty() => {
                 return Err("--all requires --state, --find or --filter.".into());
             }

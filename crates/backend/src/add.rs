@@ -66,6 +66,11 @@ impl Add {
         Add { queue, at, id, decision, count: 1, ..Add::default() }
     }
 
+    /// Returns the add's number, if it comes from a broker's add log. Only such a log has both numbers as IDs and clients.
+    pub fn seq(&self) -> Option<u64> {
+        self.id.parse().ok().filter(|_| self.client.is_some())
+    }
+
     /// Returns whether the add created a job at once.
     pub fn is_created(&self) -> bool {
         let code = self.decision.as_str();

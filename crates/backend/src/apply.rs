@@ -49,21 +49,22 @@ impl Guarded {
     /// Replays an add. Returns `None` if the job is gone, its ID has been reused, the payload to be sent has been edited, or the add
     /// would delete something that the plan does not name.
     pub async fn replay(&self, plan: Plan<ReplayJob>) -> Result<Option<AddResult>> {
-        let ReplayJob { source, data, replace, losses, .. } = self.open(plan, Capability::Replay).await?;
+        let ReplayJob { source, edits, losses, .. } = self.open(plan, Capability::Replay).await?;
         if let ReplaySource::Job(job) = &source {
             let current = self.job(&job.queue.to_string(), &job.id).await?.map(|detail| detail.job);
-            if !current.is_some_and(|now| now.added_at == job.added_at && (data.is_some() || now.may_have_data_of(job)))
+            if !current
+                .is_some_and(|now| now.added_at == job.added_at && (edits.data.is_some() || now.may_have_data_of(job)))
             {
                 return Ok(None);
             }
         }
-        if !self.replay_losses(&source, data.as_deref(), replace).await?.iter().all(|loss| losses.contains(loss)) {
+        if !self.replay_losses(&source, &edits).await?.iter().all(|loss| losses.contains(loss)) {
             return Ok(None);
         }
         let write = match &source {
-            ReplaySource::Job(job) => self.backend.replay(job, data.as_deref(), replace),
-            ReplaySource::Add(add) => self.backend.replay_add(add, data.as_deref(), replace),
-            ReplaySource::Copy(copy) => self.backend.replay_copy(copy, data.as_deref(), replace),
+            ReplaySource::Job(job) => self.backend.replay(job, &edits),
+            ReplaySource::Add(add) => self.backend.replay_add(add, &edits),
+            ReplaySource::Copy(copy) => self.backend.replay_copy(copy, &edits),
         };
         self.write_one(Capability::Replay, write).await.map(Some)
     }

@@ -26,6 +26,12 @@ pub enum Capability {
     Restore,
     /// Retrying, promoting and removing jobs.
     ChangeJobs,
+    /// Moving an active job back to waiting.
+    Requeue,
+    /// Removing a whole flow.
+    RemoveFlow,
+    /// Adding a schedule's job out of turn.
+    RunSchedule,
     /// Removing a single completed job.
     RemoveCompleted,
     /// Sending a job's add again.

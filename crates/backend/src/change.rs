@@ -1,6 +1,6 @@
 //! The arguments and results of changes.
 
-use crate::{Capability, Error, ErrorKind, Job, JobState, QueueName, Result};
+use crate::{Capability, Dedup, Error, ErrorKind, Job, JobState, QueueName, Result};
 
 /// The result of a change to one key or job.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,6 +67,34 @@ pub struct NewJob {
     pub ttl_ms: Option<u64>,
     pub extend: bool,
     pub replace: bool,
+    pub keep_last: bool,
+    pub reschedule: bool,
+}
+
+impl NewJob {
+    pub fn dedup(&self) -> Dedup {
+        let NewJob { ttl_ms, extend, replace, keep_last, reschedule, .. } = *self;
+        Dedup { ttl_ms, extend, replace, keep_last, reschedule, is_inferred: false }
+    }
+}
+
+/// How a replay differs from its original add.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ReplayEdits {
+    /// The payload as JSON.
+    pub data: Option<String>,
+    /// Empty for the library's default name.
+    pub name: Option<String>,
+    /// Supplies the job ID, the delay, the key and its options. The add keeps its other options.
+    pub options: Option<NewJob>,
+    /// Whether the add gets the `replace` option.
+    pub replace: bool,
+}
+
+impl ReplayEdits {
+    pub fn with_data(data: Option<String>) -> ReplayEdits {
+        ReplayEdits { data, ..ReplayEdits::default() }
+    }
 }
 
 /// A job's `backoff` option.

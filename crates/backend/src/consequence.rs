@@ -65,6 +65,11 @@ pub enum Consequence {
         to_string = "The job stalled before it failed, so its handler may have succeeded. A retry may repeat that work."
     )]
     MayHaveSucceeded,
+    /// A requeue cannot stop a worker that is still alive.
+    #[strum(
+        to_string = "Cannot tell whether the job's worker has gone. If it is still running, the job runs twice, and that worker's result is rejected."
+    )]
+    MayStillRun,
 }
 
 impl Consequence {
@@ -93,6 +98,7 @@ impl JobAction {
     pub fn consequences(self, links: &JobLinks) -> Vec<Consequence> {
         let is_retry = self == JobAction::Change(JobChange::Retry);
         let applies = |consequence: &&Consequence| match consequence {
+            Consequence::MayStillRun => self == JobAction::Change(JobChange::Requeue),
             Consequence::DeletesDeferredAdd | Consequence::LeavesParentWaiting | Consequence::EndsSeries => {
                 self.is_removal()
             }

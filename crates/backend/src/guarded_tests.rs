@@ -136,8 +136,8 @@ async fn changes_need_write_access() {
             prediction: crate::Prediction::default(),
             twin: None,
             source: crate::ReplaySource::Job(Box::new(job("", ""))),
-            data: None,
-            replace: false,
+            edits: crate::ReplayEdits::default(),
+            original: crate::NewJob::default(),
             losses: Vec::new(),
         });
         assert_eq!(guarded.replay(replay).await.unwrap_err().kind, ErrorKind::ReadOnly);

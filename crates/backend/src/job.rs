@@ -94,6 +94,8 @@ pub struct Job {
     pub removed_at: Option<i64>,
     /// The error of the last failed attempt.
     pub error: Option<Content>,
+    /// The last reported progress of an active job, as JSON.
+    pub progress: Option<Content>,
     /// The payload as JSON.
     pub data: Content,
     /// The digest of a payload that [`Job::truncated`] has shortened. Read it with [`Job::data_digest`].
@@ -275,6 +277,8 @@ pub enum JobChange {
     Promote,
     /// Removes a job and releases its key.
     Remove,
+    /// Moves an active job back to waiting, without waiting for its lock to expire.
+    Requeue,
 }
 
 #[cfg(test)]

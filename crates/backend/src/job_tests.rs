@@ -5,6 +5,7 @@ use super::*;
 pub fn job(name: &str, data: &str) -> Job {
     Job {
         removed_at: None,
+        progress: None,
         queue: QueueName { prefix: None, name: "q".to_owned() },
         id: "42".to_owned(),
         name: name.to_owned(),

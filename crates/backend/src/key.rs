@@ -121,10 +121,10 @@ pub struct Owner {
 
 /// When a finished job may be removed. The libraries check this only when another job of the queue finishes in the same way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Retention {
-    AgeMs(u64),
+pub struct Retention {
+    pub age_ms: Option<u64>,
     /// This many of the newest jobs are kept.
-    Count(u64),
+    pub count: Option<u64>,
 }
 
 /// A child, deeper descendant or other dependency that keeps a job waiting indefinitely.
@@ -150,6 +150,9 @@ pub struct Dedup {
     pub replace: bool,
     /// The newest duplicate is deferred until an active owner finishes.
     pub keep_last: bool,
+    /// A duplicate gives a delayed owner its own delay. Set only for an add that has not been sent yet.
+    #[serde(skip)]
+    pub reschedule: bool,
     /// Whether the server reported only the TTL. `extend` then says whether the TTL has been reset.
     pub is_inferred: bool,
 }

@@ -4,8 +4,8 @@
 use crate::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, CleanBatch, Cleaned, Cleanup, Guarded, IdentityCheck,
     Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks, JobSearch, JobsQuery, Key, NewJob, Omission,
-    Outcome, Page, Pages, Queue, QueueIdentity, QueueName, QueuePolicy, QueueSystem, Result, Schedule, System,
-    TwinSearch, WaitingParent, Writer, async_trait,
+    Outcome, Page, Pages, Queue, QueueIdentity, QueueName, QueuePolicy, QueueSystem, ReplayEdits, Result, Schedule,
+    System, TwinSearch, WaitingParent, Writer, async_trait,
 };
 use std::sync::Arc;
 
@@ -206,6 +206,10 @@ impl Backend for Labeled {
         self.list(self.inner.adds(queue.map(qualified).as_deref(), mode))
     }
 
+    async fn load_add(&self, add: &Add) -> Result<Option<Add>> {
+        Ok(self.inner.load_add(&add.unlabeled()).await?.labeled(self.system))
+    }
+
     fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
         self.list(self.inner.schedules(queue.map(qualified).as_deref()))
     }
@@ -253,8 +257,12 @@ impl Writer for Labeled {
         self.inner.change_jobs(&unlabeled(jobs), change).await
     }
 
-    async fn replay(&self, job: &Job, data: Option<&str>, replace: bool) -> Result<AddResult> {
-        self.inner.replay(&job.unlabeled(), data, replace).await
+    async fn replay(&self, job: &Job, edits: &ReplayEdits) -> Result<AddResult> {
+        self.inner.replay(&job.unlabeled(), edits).await
+    }
+
+    async fn replay_add(&self, add: &Add, edits: &ReplayEdits) -> Result<AddResult> {
+        self.inner.replay_add(&add.unlabeled(), edits).await
     }
 
     async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult> {

@@ -33,6 +33,7 @@ mod change;
 mod consequence;
 mod content;
 mod error;
+mod flows;
 mod guarded;
 mod identity;
 mod job;
@@ -65,10 +66,11 @@ pub use administer::{DeleteSchedule, LOCAL_ONLY, ListedJob, Purge, PurgeQueue, P
 pub use async_trait::async_trait;
 pub use budget::LARGE_BYTES;
 pub use capability::{Capabilities, Capability};
-pub use change::{AddTarget, CleanBatch, Cleaned, Cleanup, NewJob, Outcome, RetryDelay};
+pub use change::{AddTarget, CleanBatch, Cleaned, Cleanup, NewJob, Outcome, ReplayEdits, RetryDelay};
 pub use consequence::{Candidate, Consequence, Selection, Target, Targets};
 pub use content::{Content, decode_escapes, format_bytes};
 pub use error::{Error, ErrorKind, Result, explain_rejection};
+pub use flows::{FLOW_JOBS_MAX, RemoveFlow, ReplayFlow};
 pub use guarded::{Guarded, WriteAccess};
 pub use identity::IdentityCheck;
 pub use job::{Job, JobChange, JobDetail, JobField, JobSearch, JobState, JobsQuery, RowLinks};
@@ -254,7 +256,7 @@ pub trait Backend: Send + Sync {
         Box::new(Failing(self.capabilities().unsupported(mode.capability())))
     }
 
-    /// Reads a listed add again, with all its values. Returns `None` if the server does not keep it.
+    /// Reads the add with this [`Add::id`] in this queue, with all its values. Returns `None` if the server does not keep it.
     async fn load_add(&self, _add: &Add) -> Result<Option<Add>> {
         Ok(None)
     }

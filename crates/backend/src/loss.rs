@@ -1,8 +1,8 @@
 //! What an add or a replay would delete. Its plan names these losses, and is not applied if there is another one.
 
 use crate::{
-    AddJob, Backend, Dedup, Guarded, Job, JobAction, JobCopy, JobState, NewJob, Plan, QueueName, Refusal, ReplayJob,
-    ReplaySource, Result,
+    AddJob, Backend, Capability, Dedup, Guarded, Job, JobAction, JobCopy, JobState, NewJob, Plan, QueueName, Refusal,
+    ReplayEdits, ReplayJob, ReplaySource, Result,
 };
 
 /// Displays as a sentence.
@@ -30,16 +30,8 @@ pub enum Loss {
 /// An add that has not been sent yet.
 #[derive(Clone, Copy, Debug)]
 pub enum AddSource<'a> {
-    New {
-        queue: &'a QueueName,
-        job: &'a NewJob,
-    },
-    /// The arguments of [`Writer::replay`](crate::Writer::replay).
-    Replay {
-        job: &'a Job,
-        data: Option<&'a str>,
-        replace: bool,
-    },
+    New { queue: &'a QueueName, job: &'a NewJob },
+    Replay { source: &'a ReplaySource, edits: &'a ReplayEdits },
 }
 
 /// The key and the strategy by which the server will deduplicate an add.
@@ -52,10 +44,10 @@ pub struct AddKey {
 }
 
 impl Plan<ReplayJob> {
-    /// Sets the payload, which the user can edit after the preview.
+    /// Sets the edits, which the user can make after the preview. The plan is not applied if they would delete anything else.
     #[must_use]
-    pub fn with_data(mut self, data: Option<String>) -> Plan<ReplayJob> {
-        self.change.data = data;
+    pub fn with_edits(mut self, edits: ReplayEdits) -> Plan<ReplayJob> {
+        self.change.edits = edits;
         self
     }
 
@@ -69,7 +61,7 @@ impl Plan<ReplayJob> {
     /// Sets `replace`, and allows the add to delete the job `owner`. The plan is not applied if it would delete another job.
     #[must_use]
     pub fn replacing(mut self, owner: String) -> Plan<ReplayJob> {
-        self.change.replace = true;
+        self.change.edits.replace = true;
         self.change.losses.push(Loss::Owner(owner));
         self
     }
@@ -81,28 +73,36 @@ impl Guarded {
         Ok(self.plan(AddJob { queue, job, losses }))
     }
 
-    /// Plans to send an add again, with `data` as its payload if given. Fails if its job does not allow that.
-    pub async fn plan_replay(&self, source: ReplaySource, data: Option<String>) -> Result<Plan<ReplayJob>> {
-        let (id, add) = self.replay_options(&source, data.as_deref(), false).await?;
+    /// Plans to send an add again. Fails if its job does not allow that, or if the edited options are invalid.
+    pub async fn plan_replay(&self, source: ReplaySource, edits: ReplayEdits) -> Result<Plan<ReplayJob>> {
+        let original = self.original_options(&source).await?;
+        let (id, add) = self.replay_key(&source, &original, &edits).await?;
         let prediction = self.predict_add(&source.queue().to_string(), id, add).await?;
         let twin = match &prediction.add.key {
             Some(key) if prediction.held.is_none() => self.find_twin(source.queue(), key).await?,
             _ => None,
         };
         let losses = prediction.losses.clone();
-        Ok(self.plan(ReplayJob { source, data, replace: false, losses, prediction, twin }))
+        Ok(self.plan(ReplayJob { source, edits, original, losses, prediction, twin }))
     }
 
     /// Reads all that a replay needs of a job that has a custom ID and allows a replay.
-    pub async fn copy_job(&self, job: &Job, dedup: Dedup) -> Result<JobCopy> {
+    pub async fn copy_job(&self, job: &Job) -> Result<JobCopy> {
+        let links = self.job_links(std::slice::from_ref(job), &[JobAction::Replay]).await?.pop().unwrap_or_default();
         let (fields, data) = self.read(self.backend.stored_add(job)).await?;
-        Ok(JobCopy { job: job.clone(), dedup, fields, data })
+        Ok(JobCopy { job: job.clone(), links, fields, data })
+    }
+
+    /// Plans to add one job from a schedule's template. The schedule is not changed.
+    pub async fn plan_schedule_run(&self, queue: &QueueName, id: &str) -> Result<Plan<ReplayJob>> {
+        self.capabilities().require(Capability::RunSchedule)?;
+        let template = self.read(self.backend.schedule_template(queue, id)).await?;
+        self.plan_replay(ReplaySource::Add(Box::new(template)), ReplayEdits::default()).await
     }
 
     /// Returns the key of a new add, which is its own or comes from the queue's rule.
     pub async fn add_key(&self, queue: &QueueName, job: &NewJob) -> Result<AddKey> {
-        let dedup = Dedup { ttl_ms: job.ttl_ms, extend: job.extend, replace: job.replace, ..Dedup::default() };
-        let own = AddKey { key: job.key.clone(), dedup, is_from_rule: false };
+        let own = AddKey { key: job.key.clone(), dedup: job.dedup(), is_from_rule: false };
         Ok(self.key_under_rule(AddSource::New { queue, job }).await?.unwrap_or(own))
     }
 
@@ -110,43 +110,58 @@ impl Guarded {
         self.losses(&queue.to_string(), job.id.as_deref(), self.add_key(queue, job).await?).await
     }
 
-    /// Returns the custom job ID and the key of a replay. Fails if the replay is not allowed.
-    async fn replay_options<'a>(
-        &self,
-        source: &'a ReplaySource,
-        data: Option<&str>,
-        replace: bool,
-    ) -> Result<(Option<&'a str>, AddKey)> {
-        let (action, capabilities) = (JobAction::Replay, self.capabilities());
-        let (refusal, id, dedup) = match source {
+    /// Returns [`ReplayJob::original`]. Fails if the replay is not allowed.
+    async fn original_options(&self, source: &ReplaySource) -> Result<NewJob> {
+        let action = JobAction::Replay;
+        let capabilities = self.capabilities();
+        let (refusal, id, links) = match source {
             ReplaySource::Job(job) => {
                 action.refusal_by_state(&capabilities, job).map_or(Ok(()), Err)?;
                 let links = self.job_links(std::slice::from_ref(job), &[action]).await?.pop().unwrap_or_default();
-                (action.refusal(&capabilities, job, &links), links.has_custom_id.then_some(&*job.id), links.dedup)
+                (action.refusal(&capabilities, job, &links), links.has_custom_id.then(|| job.id.clone()), links)
             }
-            ReplaySource::Copy(copy) => (None, Some(&*copy.job.id), copy.dedup),
+            ReplaySource::Copy(copy) => (None, Some(copy.job.id.clone()), copy.links.clone()),
             ReplaySource::Add(add) => {
                 let links = add.links.as_deref().ok_or(Refusal::NotRecorded)?;
-                (action.job_refusal(JobState::Waiting, links), add.requested_id.as_deref(), links.dedup)
+                (action.job_refusal(JobState::Waiting, links), add.requested_id.clone(), links.clone())
             }
         };
         refusal.map_or(Ok(()), Err)?;
-        let under_rule = match source {
-            ReplaySource::Job(job) => self.key_under_rule(AddSource::Replay { job, data, replace }).await?,
-            // Only the Redis port records whole adds, and it has no rules. No rule applies to a custom ID.
-            ReplaySource::Add(_) | ReplaySource::Copy(_) => None,
-        };
-        let (key, dedup) = (source.key().map(str::to_owned), Dedup { replace: replace || dedup.replace, ..dedup });
-        Ok((id, under_rule.unwrap_or(AddKey { key, dedup, is_from_rule: false })))
+        let Dedup { ttl_ms, extend, replace, keep_last, reschedule, is_inferred: _ } = links.dedup;
+        Ok(NewJob {
+            name: source.name().to_owned(),
+            id,
+            delay_ms: Some(links.delay_ms).filter(|delay| *delay > 0),
+            key: source.key().map(str::to_owned),
+            ttl_ms,
+            extend,
+            replace,
+            keep_last,
+            reschedule,
+            ..NewJob::default()
+        })
     }
 
-    pub(crate) async fn replay_losses(
+    /// Returns the custom job ID and the key of a replay.
+    async fn replay_key<'a>(
         &self,
         source: &ReplaySource,
-        data: Option<&str>,
-        replace: bool,
-    ) -> Result<Vec<Loss>> {
-        let (id, key) = self.replay_options(source, data, replace).await?;
+        original: &'a NewJob,
+        edits: &'a ReplayEdits,
+    ) -> Result<(Option<&'a str>, AddKey)> {
+        if let Some(edited) = &edits.options {
+            self.check_add(source.queue(), edited).await?;
+        }
+        let options = edits.options.as_ref().unwrap_or(original);
+        let dedup = Dedup { replace: edits.replace || options.replace, ..options.dedup() };
+        let own = AddKey { key: options.key.clone(), dedup, is_from_rule: false };
+        let under_rule = self.key_under_rule(AddSource::Replay { source, edits }).await?;
+        Ok((options.id.as_deref(), under_rule.unwrap_or(own)))
+    }
+
+    pub(crate) async fn replay_losses(&self, source: &ReplaySource, edits: &ReplayEdits) -> Result<Vec<Loss>> {
+        let original = self.original_options(source).await?;
+        let (id, key) = self.replay_key(source, &original, edits).await?;
         self.losses(&source.queue().to_string(), id, key).await
     }
 

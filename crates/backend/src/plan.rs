@@ -1,8 +1,9 @@
 //! Plans. A preview shows one, and a confirmation applies it. [`Guarded`] has no way to change a server without a plan.
 
 use crate::{
-    Add, Backend, Candidate, Cleanup, Consequence, Dedup, DeleteSchedule, Guarded, Instant, Job, JobAction, JobChange,
-    Key, Loss, NewJob, Prediction, PurgeQueue, QueueName, Refusal, Result, Selection, SetKeyTtl, Target, Targets,
+    Add, Backend, Candidate, Cleanup, Consequence, DeleteSchedule, Guarded, Instant, Job, JobAction, JobChange,
+    JobLinks, Key, Loss, NewJob, Prediction, PurgeQueue, QueueName, Refusal, ReplayEdits, Result, Selection, SetKeyTtl,
+    Target, Targets,
 };
 use std::collections::HashSet;
 use std::ops::Deref;
@@ -70,7 +71,7 @@ pub enum ReplaySource {
 #[derive(Clone, Debug)]
 pub struct JobCopy {
     pub job: Job,
-    pub dedup: Dedup,
+    pub links: JobLinks,
     /// The name and options, and then the payload, in the backend's own format.
     pub fields: serde_json::Value,
     pub data: Option<Vec<u8>>,
@@ -85,6 +86,14 @@ impl ReplaySource {
         }
     }
 
+    pub fn name(&self) -> &str {
+        match self {
+            ReplaySource::Job(job) => &job.name,
+            ReplaySource::Add(add) => add.name.as_deref().unwrap_or_default(),
+            ReplaySource::Copy(copy) => &copy.job.name,
+        }
+    }
+
     pub fn key(&self) -> Option<&str> {
         match self {
             ReplaySource::Job(job) => job.key.as_deref(),
@@ -94,14 +103,14 @@ impl ReplaySource {
     }
 }
 
-/// Sends an add again, optionally with another JSON payload. Only [`Guarded::plan_replay`] creates one.
+/// Sends an add again. Only [`Guarded::plan_replay`] creates one.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct ReplayJob {
     pub source: ReplaySource,
-    pub data: Option<String>,
-    /// Whether the add gets the `replace` option.
-    pub replace: bool,
+    pub edits: ReplayEdits,
+    /// The add's own name, job ID, delay, key and deduplication options.
+    pub original: NewJob,
     pub losses: Vec<Loss>,
     /// The decision at the time of the preview.
     pub prediction: Prediction,

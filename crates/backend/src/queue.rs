@@ -106,7 +106,7 @@ impl Pages<QueueUpdate> for OnePass {
 }
 
 /// A schedule that adds jobs to a queue.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schedule {
     pub queue: QueueName,
     /// The schedule's own name.
@@ -122,11 +122,19 @@ pub struct Schedule {
     /// When the next job becomes ready.
     pub next_at: Option<i64>,
     pub state: ScheduleState,
+    /// The ID of the job for the next run, if that job exists already.
+    pub next_job: Option<String>,
+    /// How many runs have started, if the server counts them.
+    pub runs: Option<u64>,
+    pub runs_max: Option<u64>,
+    /// When the last run started, if the server shows that.
+    pub last_run_at: Option<i64>,
 }
 
 /// Whether a schedule will run again.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum ScheduleState {
+    #[default]
     Running,
     /// The schedule has reached its limit or its end date.
     Finished,

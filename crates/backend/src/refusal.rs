@@ -38,6 +38,8 @@ pub struct JobLinks {
     pub has_custom_id: bool,
     /// The deduplication options that a replay sends.
     pub dedup: Dedup,
+    /// The delay that a replay sends.
+    pub delay_ms: u64,
     /// What a removal or a retry would do to other work.
     pub consequences: Vec<Consequence>,
     /// The queue and ID of each failed child or dependency whose result the job needs. A removed one may have the job's own queue.
@@ -60,6 +62,8 @@ pub enum Refusal {
     NotFinished(JobState),
     #[error("The job {}. Only delayed jobs can be promoted.", .0.predicate())]
     NotDelayed(JobState),
+    #[error("The job {}. Only active jobs can be requeued.", .0.predicate())]
+    NotActive(JobState),
     #[error("The job {}, so a new payload would have no effect.", .0.predicate())]
     NotEditable(JobState),
     /// The job has completed, and the user did not ask to retry completed jobs.
@@ -71,20 +75,26 @@ pub enum Refusal {
     #[error("The job is active and locked by a worker.")]
     Locked,
     #[error(
-        "The job belongs to a flow. Its parent would wait forever or run without it. Retry a failed job, or remove it with its library's job.remove()."
+        "The job belongs to a flow. Its parent would wait forever or run without it. Retry a failed job, or use Remove flow in the UI."
     )]
     Awaited,
-    #[error("The job is the unfinished parent of a flow. Use BullMQ's job.remove(), which also removes its children.")]
+    #[error(
+        "The job is the unfinished parent of a flow. To remove it with its children, use Remove flow in the UI, or BullMQ's job.remove()."
+    )]
     OwnsChildren,
     #[error(
-        "The job is the next run of a schedule. Promoting it would skip that run, and removing it would stop the schedule."
+        "The job is the next run of a schedule. Promoting it would skip that run, and removing it would stop the schedule. To run it out of turn, use Run now on the Schedules screen. To stop it, call `removeJobScheduler`, or for a repeatable job `removeRepeatableByKey`."
     )]
     NextRun,
     #[error("The job belongs to a BullMQ Pro group. Use BullMQ Pro to change it.")]
     InGroup,
-    #[error("The job belongs to a flow, so it cannot be replayed on its own. Add the flow again.")]
+    #[error(
+        "The job belongs to a flow, so it cannot be replayed on its own. Use Replay flow on the local broker, or add the flow again."
+    )]
     InFlow,
-    #[error("The job belongs to a schedule, which adds the next job automatically.")]
+    #[error(
+        "The job belongs to a schedule, which adds the next job automatically. To add one now, use Run now on the Schedules screen."
+    )]
     Scheduled,
     #[error("The server did not record this add's name and options, so it cannot be replayed.")]
     NotRecorded,
@@ -108,6 +118,7 @@ impl JobAction {
             (JobAction::Edit, _) => Capability::EditData,
             (JobAction::Clean, _) => Capability::Clean,
             (JobAction::Change(JobChange::Remove), JobState::Completed) => Capability::RemoveCompleted,
+            (JobAction::Change(JobChange::Requeue), _) => Capability::Requeue,
             (JobAction::Change(_), _) => Capability::ChangeJobs,
         };
         if let Some(reason) = capabilities.reason(capability) {
@@ -117,16 +128,18 @@ impl JobAction {
     }
 
     fn state_refusal(self, state: JobState) -> Option<Refusal> {
-        use JobChange::{Promote, Remove, Retry};
+        use JobChange::{Promote, Remove, Requeue, Retry};
         match (self, state) {
             (JobAction::Change(Remove) | JobAction::Clean, _) => None,
             (_, JobState::Gone) => Some(Refusal::Gone),
             (JobAction::Edit, JobState::Active | JobState::Completed) => Some(Refusal::NotEditable(state)),
             (JobAction::Change(Retry), JobState::Failed | JobState::Completed)
             | (JobAction::Change(Promote), JobState::Delayed)
+            | (JobAction::Change(Requeue), JobState::Active)
             | (JobAction::Replay | JobAction::Edit, _) => None,
             (JobAction::Change(Retry), state) => Some(Refusal::NotFinished(state)),
             (JobAction::Change(Promote), state) => Some(Refusal::NotDelayed(state)),
+            (JobAction::Change(Requeue), state) => Some(Refusal::NotActive(state)),
         }
     }
 
@@ -139,7 +152,7 @@ impl JobAction {
     pub fn job_refusal(self, state: JobState, links: &JobLinks) -> Option<Refusal> {
         let is_unfinished = state.is_unfinished();
         let rules = match self {
-            JobAction::Change(JobChange::Retry) => vec![(links.is_in_group, Refusal::InGroup)],
+            JobAction::Change(JobChange::Retry | JobChange::Requeue) => vec![(links.is_in_group, Refusal::InGroup)],
             JobAction::Change(JobChange::Promote) => {
                 vec![(links.is_next_run, Refusal::NextRun), (links.is_in_group, Refusal::InGroup)]
             }

@@ -62,8 +62,20 @@ pub fn parse_dedup(options: &Value) -> Option<Dedup> {
         extend: flag("extend"),
         replace: flag("replace"),
         keep_last: flag("keepLastIfActive"),
+        reschedule: false,
         is_inferred: false,
     })
+}
+
+/// Returns the links that follow from a job's options alone.
+pub fn option_links(options: &Value) -> JobLinks {
+    let dedup = Dedup { reschedule: options["de"]["reschedule"] == true, ..parse_dedup(options).unwrap_or_default() };
+    JobLinks {
+        has_custom_id: !options["jobId"].is_null(),
+        delay_ms: options["delay"].as_f64().unwrap_or(0.0) as u64,
+        dedup,
+        ..JobLinks::default()
+    }
 }
 
 /// Returns the schedule that a job ID belongs to.
@@ -96,8 +108,7 @@ pub fn complete(add: Add, name: Option<Content>, has_children: bool, error: Opti
         is_in_flow: has_children || !options["parent"].is_null(),
         is_scheduled: schedule.is_some() || !options["repeat"].is_null(),
         is_in_group: !options["group"].is_null(),
-        dedup: parse_dedup(options).unwrap_or_default(),
-        ..JobLinks::default()
+        ..option_links(options)
     });
     Add {
         explanation: match add.decision {

@@ -119,3 +119,9 @@ impl Counted for Vec<Outcome> {
         self.iter().for_each(|outcome| outcome.add_to(tally));
     }
 }
+
+impl Counted for Vec<AddResult> {
+    fn add_to(&self, tally: &mut Tally) {
+        self.iter().rev().for_each(|result| result.add_to(tally));
+    }
+}

@@ -2,7 +2,7 @@
 
 use crate::{
     Add, AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Job, JobChange, JobCopy, Key, ListedJob,
-    NewJob, Outcome, Purge, QueueName, Result, SetKeyTtl, Target, async_trait,
+    NewJob, Outcome, Purge, QueueName, ReplayEdits, Result, SetKeyTtl, Target, async_trait,
 };
 use std::sync::Arc;
 
@@ -37,14 +37,14 @@ pub trait Writer: Backend {
         self.change_jobs(&jobs, change).await
     }
 
-    /// Sends a job's add again, optionally with other JSON data or with `replace` set. The add is deduplicated like any other. The
+    /// Sends a job's add again, with these edits. The add is deduplicated like any other. The
     /// caller has checked [`JobAction::refusal`](crate::JobAction::refusal).
-    async fn replay(&self, _job: &Job, _data: Option<&str>, _replace: bool) -> Result<AddResult> {
+    async fn replay(&self, _job: &Job, _edits: &ReplayEdits) -> Result<AddResult> {
         Err(self.capabilities().unsupported(Capability::Replay))
     }
 
     /// Works like [`Writer::replay`], for an add that has [`Add::links`].
-    async fn replay_add(&self, _add: &Add, _data: Option<&str>, _replace: bool) -> Result<AddResult> {
+    async fn replay_add(&self, _add: &Add, _edits: &ReplayEdits) -> Result<AddResult> {
         Err(self.capabilities().unsupported(Capability::Replay))
     }
 
@@ -54,8 +54,29 @@ pub trait Writer: Backend {
     }
 
     /// Works like [`Writer::replay`], without reading the job.
-    async fn replay_copy(&self, _copy: &JobCopy, _data: Option<&str>, _replace: bool) -> Result<AddResult> {
+    async fn replay_copy(&self, _copy: &JobCopy, _edits: &ReplayEdits) -> Result<AddResult> {
         Err(self.capabilities().unsupported(Capability::Replay))
+    }
+
+    /// Sends the recorded adds of a flow again, parents first, and generates its generated IDs again. Returns each add's result.
+    async fn replay_flow(&self, _adds: &[Add]) -> Result<Vec<AddResult>> {
+        Err(self.capabilities().unsupported(Capability::Replay))
+    }
+
+    /// Lists all jobs of the flow that a job belongs to, parents first. Fails if there are more than [`FLOW_JOBS_MAX`](crate::FLOW_JOBS_MAX).
+    /// Changes nothing.
+    async fn flow_jobs(&self, _job: &Job) -> Result<Vec<Job>> {
+        Err(self.capabilities().unsupported(Capability::RemoveFlow))
+    }
+
+    /// Removes the jobs from [`Writer::flow_jobs`] with their keys, unless one of them has changed or the flow has gained a job.
+    async fn remove_flow(&self, _jobs: &[Job]) -> Result<Outcome> {
+        Err(self.capabilities().unsupported(Capability::RemoveFlow))
+    }
+
+    /// Returns the add that runs a schedule once, out of turn, for [`Writer::replay_add`]. Changes nothing.
+    async fn schedule_template(&self, _queue: &QueueName, _id: &str) -> Result<Add> {
+        Err(self.capabilities().unsupported(Capability::RunSchedule))
     }
 
     /// Replaces a job's payload with JSON, unless the job or its payload has changed. [`Job::data`] is loaded, and the caller has

@@ -9,12 +9,13 @@ use crate::script::{self, source};
 use crate::servers::Servers;
 use crate::value::{list, text};
 use crate::{bull, mistyped, queues};
+use onceover_backend::trace::Feature;
 use onceover_backend::{AddResult, AddTarget, Decision, Error, ErrorKind, NewJob, QueueName, System};
-use redis::cmd;
+use redis::{Pipeline, cmd};
 use serde_json::{Value as Json, json};
 
 /// BullMQ requires a name, so an add without one gets the name that Onceover and bunqueue would give it.
-const DEFAULT_NAME: &str = "default";
+pub const DEFAULT_NAME: &str = "default";
 /// Maximum attempts per add. An attempt fails if the key's owner changed since it was read.
 const ATTEMPTS_MAX: usize = 10;
 const PRIORITY_MAX: i32 = (1 << 21) - 1;
@@ -64,9 +65,29 @@ pub async fn check(
         return Err(Error::invalid(field, problem));
     }
     if flavor == Flavor::BullMq {
-        check_queue(&conn, &keyspace, job.priority > Some(0)).await?;
+        let version = check_queue(&conn, &keyspace, job.priority > Some(0)).await?;
+        check_features(version, job)?;
     }
     Ok((conn, keyspace, flavor))
+}
+
+/// Fails unless the queue's library is known to have the job's newer options. An older worker would never run a deferred add.
+fn check_features(version: Version, job: &NewJob) -> Result<(), Error> {
+    let options = [
+        (job.keep_last, "dedup.keepLastIfActive", Feature::KeepLast),
+        (job.reschedule, "dedup.reschedule", Feature::Reschedule),
+    ];
+    for (is_set, field, feature) in options {
+        if is_set && version.newest_feature() < Some(feature) {
+            let name = field.trim_start_matches("dedup.");
+            let (major, minor) = feature.bullmq_version();
+            let message = format!(
+                "`{name}` needs BullMQ {major}.{minor} or later, and this queue was not last opened by such a version."
+            );
+            return Err(Error::invalid(field, message));
+        }
+    }
+    Ok(())
 }
 
 /// Fails unless the result of an add to this BullMQ queue is known. Returns the version to act as.
@@ -84,11 +105,19 @@ async fn check_queue(conn: &Connection, keyspace: &Keyspace, has_priority: bool)
 
 /// Returns the options that BullMQ stores for this add.
 fn options(job: &NewJob) -> String {
-    let (extend, replace) = (job.extend.then_some(true), job.replace.then_some(true));
-    let dedup = |key| without_nulls(json!({ "id": key, "ttl": job.ttl_ms, "extend": extend, "replace": replace }));
     let mut options = common_options(job, 0);
-    (options["delay"], options["de"]) = (json!(job.delay_ms), json!(job.key.as_ref().map(dedup)));
+    options["delay"] = json!(job.delay_ms);
+    options["de"] = dedup_options(job);
     without_nulls(options).to_string()
+}
+
+/// Returns BullMQ's `deduplication` or Bull's `debounce`, which is null without a key.
+pub fn dedup_options(job: &NewJob) -> Json {
+    let Some(key) = &job.key else { return Json::Null };
+    without_nulls(json!({
+        "id": key, "ttl": job.ttl_ms, "extend": job.extend.then_some(true), "replace": job.replace.then_some(true),
+        "keepLastIfActive": job.keep_last.then_some(true), "reschedule": job.reschedule.then_some(true),
+    }))
 }
 
 /// Returns the options that BullMQ and Bull store in the same way.
@@ -114,6 +143,13 @@ fn invalid_option(flavor: Flavor, job: &NewJob) -> Option<(&'static str, String)
         Flavor::Bull if job.extend || job.replace => {
             let field = if job.extend { "dedup.extend" } else { "dedup.replace" };
             return Some((field, "Bull's debounce option supports neither `extend` nor `replace`.".to_owned()));
+        }
+        Flavor::Bull if job.keep_last || job.reschedule => {
+            let field = if job.keep_last { "dedup.keepLastIfActive" } else { "dedup.reschedule" };
+            return Some((
+                field,
+                "Bull's debounce option supports neither `keepLastIfActive` nor `reschedule`.".to_owned(),
+            ));
         }
         Flavor::BullMq if job.priority.is_some_and(|priority| !(0..=PRIORITY_MAX).contains(&priority)) => {
             return Some(("priority", format!("priority must be between 0 and {PRIORITY_MAX} on BullMQ.")));
@@ -153,6 +189,25 @@ pub async fn send(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>) -
         }
     }
     Err(Error::new(ErrorKind::Other, "The job was not added because the key's owner kept changing. Try again."))
+}
+
+/// Appends the add of a flow's job, whose key must be free. `links` are the last arguments of `scripts/add.lua`.
+pub async fn append_linked(
+    commands: &mut Pipeline,
+    conn: &Connection,
+    keyspace: &Keyspace,
+    job: &StoredJob<'_>,
+    links: [&str; 4],
+) -> Result<(), Error> {
+    let options: Json = serde_json::from_str(job.options).unwrap_or_default();
+    let version = check_queue(conn, keyspace, options["priority"].as_f64() > Some(0.0)).await?;
+    let [id, parent, parent_json, has_children] = links;
+    let mut args = script_args(keyspace, job, &options, "", crate::now(conn).await?, version);
+    args[0] = id.into();
+    let args: Vec<&str> = args.iter().map(AsRef::as_ref).chain([parent, parent_json, has_children]).collect();
+    let keys = script_keys(keyspace, job.key, "");
+    commands.cmd("EVAL").arg(source!("add.lua")).arg(keys.len()).arg(keys).arg(args);
+    Ok(())
 }
 
 /// Returns the ID of a key's owner, or an empty string if the key is free.

@@ -122,7 +122,9 @@ impl Pages<Add> for LoggedAdds {
 pub async fn load(servers: &Servers, add: &Add) -> Result<Option<Add>, Error> {
     let Some(number) = position(add) else { return Ok(None) };
     let mut adds = fetch(&servers.any().await?, None, "AFTER", number - 1, 1).await?.adds;
-    Ok(adds.pop().filter(|found| found.id == add.id))
+    Ok(adds
+        .pop()
+        .filter(|found| found.id == add.id && Keyspace::from(&found.queue).base() == Keyspace::from(&add.queue).base()))
 }
 
 /// Returns no gaps for an older broker, which does not report them.

@@ -1,4 +1,4 @@
-//! Promotes, retries, removes, cleans and edits jobs as BullMQ's own methods do.
+//! Promotes, retries, requeues, removes, cleans and edits jobs as BullMQ's own methods do.
 
 use crate::bull;
 use crate::connection::Connection;
@@ -12,7 +12,7 @@ use onceover_backend::{CleanBatch, Cleaned, Error, Job, JobChange, Outcome, Refu
 use redis::Value;
 
 /// Number of list entries searched from each end, which takes less than a millisecond.
-const SEARCH_DEPTH: &str = "10000";
+pub const SEARCH_DEPTH: &str = "10000";
 
 /// Applies the change to each job, and returns one outcome per job.
 pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
@@ -47,6 +47,7 @@ async fn change_job(
             .await?
             .pop()
             .unwrap_or(Outcome::Stale)),
+        (JobChange::Requeue, _) => requeue(conn, keyspace, flavor, job).await,
         (JobChange::Retry | JobChange::Promote, Flavor::BullMq) => Ok(outcome(&run(conn, keyspace, job).await?)),
         (JobChange::Retry | JobChange::Promote, Flavor::Bull) => bull::run_job(conn, keyspace, job).await,
     }
@@ -92,6 +93,15 @@ pub fn outcome(response: &Value) -> Outcome {
             Outcome::Refused("The job is too deep in a long list. Searching for it would block Redis.".to_owned())
         }
         _ => Outcome::Stale,
+    }
+}
+
+async fn requeue(conn: &Connection, keyspace: &Keyspace, flavor: Flavor, job: &Job) -> Result<Outcome, Error> {
+    let planned = planned_args(job);
+    let args: Vec<&str> = planned.iter().map(String::as_str).chain([SEARCH_DEPTH]).collect();
+    match flavor {
+        Flavor::BullMq => Ok(outcome(&script::run(conn, source!("requeue.lua"), &[keyspace.key("")], &args).await?)),
+        Flavor::Bull => bull::requeue(conn, keyspace, &args).await,
     }
 }
 

@@ -192,7 +192,7 @@ impl Decider {
                 self.active.remove(job);
                 1
             }
-            EventKind::Other => 1,
+            EventKind::WaitingChildren { .. } | EventKind::Other => 1,
         }
     }
 

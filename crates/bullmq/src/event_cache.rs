@@ -175,6 +175,7 @@ fn weight(entry: &Entry) -> usize {
         | EventKind::Removed { job }
         | EventKind::Delayed { job, .. }
         | EventKind::Waiting { job }
+        | EventKind::WaitingChildren { job }
         | EventKind::Active { job }
         | EventKind::Finished { job, .. } => job.len(),
         EventKind::Other => 0,

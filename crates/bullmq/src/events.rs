@@ -102,6 +102,9 @@ pub enum EventKind {
     Waiting {
         job: String,
     },
+    WaitingChildren {
+        job: String,
+    },
     Active {
         job: String,
     },
@@ -276,6 +279,7 @@ fn parse_kind(field: impl Fn(&str) -> Option<String>) -> Option<EventKind> {
         "removed" => EventKind::Removed { job },
         "delayed" => EventKind::Delayed { job, until: field("delay").and_then(|until| until.parse().ok()) },
         "waiting" => EventKind::Waiting { job },
+        "waiting-children" => EventKind::WaitingChildren { job },
         "active" => EventKind::Active { job },
         "completed" | "failed" => EventKind::Finished { job, failed: event == "failed" },
         _ => EventKind::Other,

@@ -211,7 +211,7 @@ async fn read(
     state: JobState,
     skip_data: bool,
 ) -> Result<Vec<Job>, Error> {
-    let fields = ["name", "deid", "failedReason", "data"];
+    let fields = &["progress", "name", "deid", "failedReason", "data"][usize::from(state != JobState::Active)..];
     let (values, sizes) = fields.split_at(fields.len() - usize::from(skip_data));
     let selection = Selection { short: &["attemptsMade"], values, sizes, allow_stale: true };
     let hashes: Vec<String> = ids.iter().map(|(id, _)| keyspace.key(id)).collect();
@@ -250,6 +250,7 @@ async fn search(conn: &Connection, keyspace: &Keyspace, query: &JobsQuery, job: 
 /// Moves the fields that lists show out of a record.
 pub fn row(keyspace: &Keyspace, id: &str, state: JobState, runs_at: Option<i64>, record: &mut Record) -> Job {
     let (name, error, data) = (record.take("name"), record.take("failedReason"), record.take("data"));
+    let progress = record.get("progress").filter(|_| state == JobState::Active).cloned();
     let field = |name| record.text(name);
     let timestamp = |name| field(name).and_then(|value| value.parse().ok());
     Job {
@@ -266,6 +267,7 @@ pub fn row(keyspace: &Keyspace, id: &str, state: JobState, runs_at: Option<i64>,
         started_at: timestamp("processedOn"),
         finished_at: timestamp("finishedOn"),
         error,
+        progress,
         data: data.unwrap_or_default(),
         ..Job::default()
     }

@@ -31,6 +31,8 @@ mod event_scan;
 mod events;
 mod fields;
 mod flavor;
+mod flow_removal;
+mod flow_replay;
 mod forbidden;
 mod identify;
 mod jobs;
@@ -65,6 +67,7 @@ mod reused_owner;
 mod scan;
 mod schedule_state;
 mod schedule_successor;
+mod schedule_template;
 mod schedules;
 mod script;
 mod sentinel;
@@ -94,7 +97,7 @@ use onceover_backend::{
     Add, AddResult, AddTarget, AddsMode, Backend, BoxFuture, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
     Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobCopy, JobDetail, JobField, JobIdScope, JobLinks,
     JobsQuery, Key, KeyKind, LOCAL_ONLY, ListedJob, MinuteCount, NewJob, Outcome, Pages, Purge, Queue, QueueName,
-    QueuePolicy, QueueUpdate, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
+    QueuePolicy, QueueUpdate, ReplayEdits, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
 };
 use parking_lot::Mutex;
 use redis::cmd;
@@ -184,6 +187,9 @@ impl Backend for BullMq {
             Capability::Restore,
             Capability::ChangeJobs,
             Capability::RemoveCompleted,
+            Capability::Requeue,
+            Capability::RemoveFlow,
+            Capability::RunSchedule,
             Capability::Replay,
             Capability::Add,
             Capability::Pause,
@@ -343,21 +349,37 @@ impl Writer for BullMq {
         change::change(&self.servers, jobs, change).await
     }
 
-    async fn replay(&self, job: &Job, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
-        let fields = replay::stored_fields(&self.servers, job, data.is_none()).await?;
-        replay::send_fields(&self.servers, job, &fields, data, replace).await
+    async fn replay(&self, job: &Job, edits: &ReplayEdits) -> Result<AddResult, Error> {
+        let fields = replay::stored_fields(&self.servers, job, edits.data.is_none()).await?;
+        replay::send_fields(&self.servers, job, &fields, edits).await
     }
 
-    async fn replay_add(&self, add: &Add, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
-        replay::replay_add(&self.servers, add, data, replace).await
+    async fn replay_add(&self, add: &Add, edits: &ReplayEdits) -> Result<AddResult, Error> {
+        replay::replay_add(&self.servers, add, edits).await
     }
 
     async fn stored_add(&self, job: &Job) -> Result<(serde_json::Value, Option<Vec<u8>>), Error> {
         Ok((replay::stored_fields(&self.servers, job, true).await?, None))
     }
 
-    async fn replay_copy(&self, copy: &JobCopy, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
-        replay::send_fields(&self.servers, &copy.job, &copy.fields, data, replace).await
+    async fn replay_copy(&self, copy: &JobCopy, edits: &ReplayEdits) -> Result<AddResult, Error> {
+        replay::send_fields(&self.servers, &copy.job, &copy.fields, edits).await
+    }
+
+    async fn replay_flow(&self, adds: &[Add]) -> Result<Vec<AddResult>, Error> {
+        flow_replay::send(&self.servers, adds).await
+    }
+
+    async fn flow_jobs(&self, job: &Job) -> Result<Vec<Job>, Error> {
+        flow_removal::read(&self.servers, job).await
+    }
+
+    async fn remove_flow(&self, jobs: &[Job]) -> Result<Outcome, Error> {
+        flow_removal::remove(&self.servers, jobs).await
+    }
+
+    async fn schedule_template(&self, queue: &QueueName, id: &str) -> Result<Add, Error> {
+        schedule_template::read(&self.servers, queue, id).await
     }
 
     async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {

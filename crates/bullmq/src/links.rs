@@ -6,10 +6,11 @@ use crate::fields::{self, Selection};
 use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::libraries::Version;
-use crate::owners::{BATCH_SIZE, parse_dedup};
+use crate::owners::BATCH_SIZE;
 use crate::parents::{self, Parent, is_unfinished};
 use crate::servers::Servers;
 use crate::value::{list, number, text};
+use onceover_backend::scripted::option_links;
 use onceover_backend::{Consequence, Error, Job, JobAction, JobChange, JobLinks, JobState};
 use redis::{Pipeline, Value, cmd};
 
@@ -143,6 +144,9 @@ async fn read_unfinished_children(
 }
 
 fn stall_consequence(job: &Job, stalls: Option<String>) -> Option<Consequence> {
+    if job.state == JobState::Active {
+        return Some(Consequence::MayStillRun);
+    }
     (job.state == JobState::Failed && stalls.is_some_and(|stalls| stalls != "0"))
         .then_some(Consequence::MayHaveSucceeded)
 }
@@ -159,8 +163,8 @@ async fn read_add_options(
     for ((links, mut record), hash) in links.iter_mut().zip(records).zip(&hashes) {
         record.load(conn, hash, "opts", "the job's options").await?;
         let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
-        links.dedup = parse_dedup(&options).unwrap_or_default();
-        links.has_custom_id = !options["jobId"].is_null();
+        let JobLinks { dedup, has_custom_id, delay_ms, .. } = option_links(&options);
+        *links = JobLinks { dedup, has_custom_id, delay_ms, ..std::mem::take(links) };
     }
     Ok(())
 }

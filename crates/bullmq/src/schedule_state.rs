@@ -116,7 +116,7 @@ impl Chain {
 }
 
 /// Returns whether an ID is the MD5 digest that BullMQ gives a repeatable job.
-fn is_digest(id: &str) -> bool {
+pub fn is_digest(id: &str) -> bool {
     id.len() == 32 && id.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
@@ -148,7 +148,11 @@ pub async fn judge(
         tokio::time::sleep(pause).await;
         existing = existing_ids(conn, keyspace, &suspects).await?;
         jobs = owners::read_job_ids(conn, waiting, keyspace, &existing).await?;
-        suspects.retain(|chain| next_job(chain, &jobs).is_none_or(|job| !job.state.is_unfinished()));
+        for chain in &mut suspects {
+            let queued = next_job(chain, &jobs).filter(|job| job.state.is_unfinished());
+            chain.schedule.next_job = queued.map(|job| job.id.clone());
+        }
+        suspects.retain(|chain| chain.schedule.next_job.is_none());
         if suspects.is_empty() {
             return Ok(());
         }

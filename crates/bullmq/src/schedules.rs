@@ -44,33 +44,82 @@ async fn read(conn: &Connection, keyspace: &Keyspace) -> Result<Vec<Schedule>, E
         if found.is_empty() {
             break;
         }
-        let is_bull = flavor::of(conn, keyspace).await? == Flavor::Bull;
-        let hashes: Vec<String> = found.iter().map(|(id, _)| keyspace.key(&format!("repeat:{id}"))).collect();
-        let short = &["pattern", "tz", "every", "ic", "limit", "endDate"];
-        let selection = Selection { short, values: &["name"], sizes: &["opts"], allow_stale: true };
-        let mut chains = Vec::new();
-        for ((id, next), mut record) in found.iter().zip(fields::read(conn, &hashes, selection).await?) {
-            let mut schedule = Schedule {
-                queue: keyspace.queue(),
-                id: id.clone(),
-                name: record.take("name").map(label),
-                pattern: record.text("pattern").map(str::to_owned),
-                time_zone: record.text("tz").map(str::to_owned),
-                every_ms: record.text("every").and_then(|every| every.parse().ok()),
-                next_at: next.parse::<f64>().ok().map(|next| next as i64),
-                state: ScheduleState::Running,
-            };
-            if is_bull {
-                bull::parse_schedule(&mut schedule);
-            } else if schedule.pattern.is_none() && schedule.every_ms.is_none() {
-                parse_legacy_id(&mut schedule);
-            }
-            chains.push(Chain::new(schedule, &record, is_bull));
-        }
-        schedule_state::judge(conn, keyspace, &mut waiting, &mut chains).await?;
-        rows.extend(chains.into_iter().map(|chain| chain.schedule));
+        rows.extend(read_batch(conn, keyspace, &mut waiting, &found).await?);
     }
     Ok(rows)
+}
+
+pub async fn read_one(conn: &Connection, keyspace: &Keyspace, id: &str) -> Result<Option<Schedule>, Error> {
+    let score = conn.query_one(cmd("ZSCORE").arg(keyspace.key("repeat")).arg(id)).await?;
+    let Some(next) = text(&score) else { return Ok(None) };
+    Ok(read_batch(conn, keyspace, &mut WaitingJobs::default(), &[(id.to_owned(), next)]).await?.pop())
+}
+
+/// `found` has the ID and the score of each schedule.
+async fn read_batch(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    waiting: &mut WaitingJobs,
+    found: &[(String, String)],
+) -> Result<Vec<Schedule>, Error> {
+    let is_bull = flavor::of(conn, keyspace).await? == Flavor::Bull;
+    let hashes: Vec<String> = found.iter().map(|(id, _)| keyspace.key(&format!("repeat:{id}"))).collect();
+    let short = &["pattern", "tz", "every", "ic", "limit", "endDate"];
+    let selection = Selection { short, values: &["name"], sizes: &["opts"], allow_stale: true };
+    let mut chains = Vec::new();
+    for ((id, next), mut record) in found.iter().zip(fields::read(conn, &hashes, selection).await?) {
+        let mut schedule = Schedule {
+            queue: keyspace.queue(),
+            id: id.clone(),
+            name: record.take("name").map(label),
+            pattern: record.text("pattern").map(str::to_owned),
+            time_zone: record.text("tz").map(str::to_owned),
+            every_ms: record.text("every").and_then(|every| every.parse().ok()),
+            next_at: next.parse::<f64>().ok().map(|next| next as i64),
+            // So far, this counts the jobs that were created.
+            runs: record.text("ic").and_then(|count| count.parse().ok()).filter(|_| !schedule_state::is_digest(id)),
+            runs_max: record.text("limit").and_then(|limit| limit.parse().ok()),
+            ..Schedule::default()
+        };
+        if is_bull {
+            bull::parse_schedule(&mut schedule);
+        } else if schedule.pattern.is_none() && schedule.every_ms.is_none() {
+            parse_legacy_id(&mut schedule);
+        }
+        chains.push(Chain::new(schedule, &record, is_bull));
+    }
+    schedule_state::judge(conn, keyspace, waiting, &mut chains).await?;
+    let mut rows: Vec<Schedule> = chains.into_iter().map(|chain| chain.schedule).collect();
+    read_runs(conn, keyspace, &mut rows).await?;
+    Ok(rows)
+}
+
+/// Reads the runs from each schedule's next job. A worker creates that job when it starts a run, and numbers it. Adding the schedule again
+/// creates a job with the number 1.
+async fn read_runs(conn: &Connection, keyspace: &Keyspace, schedules: &mut [Schedule]) -> Result<(), Error> {
+    let mut hashes = Vec::new();
+    let mut queued = Vec::new();
+    for schedule in schedules {
+        match &schedule.next_job {
+            Some(job) => {
+                hashes.push(keyspace.key(job));
+                queued.push(schedule);
+            }
+            None if schedule.state == ScheduleState::Finished => {}
+            None => schedule.runs = None,
+        }
+    }
+    let selection = Selection { values: &["opts"], allow_stale: true, ..Selection::default() };
+    for (schedule, job) in queued.into_iter().zip(fields::read(conn, &hashes, selection).await?) {
+        let options: serde_json::Value = job.text("opts").and_then(|json| json.parse().ok()).unwrap_or_default();
+        let number = options["repeat"]["count"].as_u64();
+        let has_started = job.text("processedOn").is_some();
+        schedule.runs = schedule.runs.or(number).map(|created| created.saturating_sub(u64::from(!has_started)));
+        schedule.runs_max = schedule.runs_max.or(options["repeat"]["limit"].as_u64());
+        let created_at = job.text("timestamp").filter(|_| number > Some(1));
+        schedule.last_run_at = job.text("processedOn").or(created_at).and_then(|at| at.parse().ok());
+    }
+    Ok(())
 }
 
 /// Fills in a repeatable job of BullMQ 4 or early 5 from its ID, which is `NAME:JOB_ID:END_DATE:TIME_ZONE:PATTERN_OR_INTERVAL`.

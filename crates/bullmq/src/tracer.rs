@@ -39,6 +39,7 @@ impl<'a> Tracer<'a> {
             let (job, state) = match &entry.kind {
                 EventKind::Added { job, .. } | EventKind::Waiting { job } => (job, JobState::Waiting),
                 EventKind::Delayed { job, .. } => (job, JobState::Delayed),
+                EventKind::WaitingChildren { job } => (job, JobState::WaitingChildren),
                 EventKind::Active { job } => (job, JobState::Active),
                 EventKind::Finished { job, failed } => {
                     (job, if *failed { JobState::Failed } else { JobState::Completed })

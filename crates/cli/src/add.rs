@@ -4,11 +4,12 @@ use crate::change::exit_code;
 use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::{CHANGED, FAILURE, note, print_result};
 use onceover_actions::{adds, jobs};
-use onceover_args::client::ReplayOptions;
+use onceover_args::client::{ReplayOf, ReplayOptions};
 use onceover_args::queue::QueueOptions;
-use onceover_backend::{Backend, Content, Error, ErrorKind, Guarded, NewJob};
+use onceover_backend::{Backend, Content, Error, ErrorKind, Guarded, NewJob, QueueName, ReplayJob, ReplaySource};
+use onceover_connect::ServerUrl;
 use onceover_explain::text::decision::predicted_sentences;
-use onceover_explain::text::visible;
+use onceover_explain::text::{shell, visible};
 use onceover_terminal::{self as terminal, Prompt};
 use serde_json::json;
 use std::io::{self, Read};
@@ -51,14 +52,24 @@ pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<
 pub async fn replay(backend: &Guarded, args: ReplayOptions) -> Result<u8, Error> {
     let prompt = prompt(args.data.as_deref(), args.yes)?;
     let data = args.data.map(payload).transpose()?;
-    let job = match jobs::find(backend, &args.queue, &args.id).await {
-        Ok(detail) => detail.job,
+    let planned = match &args.source {
+        ReplayOf::Add(seq) => adds::plan_logged_replay(backend, &args.queue, *seq, data.as_deref()).await,
+        ReplayOf::Job(id) => match jobs::find(backend, &args.queue, id).await {
+            Ok(detail) => Ok(adds::plan_replay(backend, &detail.job, data.as_deref()).await?),
+            Err(error) => Err(error),
+        },
+    };
+    let plan = match planned {
+        Ok(plan) => plan,
         Err(error) => return exit_code(error),
     };
-    let plan = adds::plan_replay(backend, &job, data.as_deref()).await?;
-    let shown = data.as_deref().map(Content::from);
-    note(format!("Add for job {} in {} on {}", visible(&job.id), visible(&job.queue.to_string()), backend.title()));
-    note(format!("{} {}", visible(&job.name), excerpt(shown.as_ref().unwrap_or(&job.data), PROMPT_BYTES_MAX)));
+    let queue = plan.source.queue().clone();
+    let (subject, mut row) = match &args.source {
+        ReplayOf::Job(id) => (format!("Add for job {}", visible(id)), json!({ "id": id })),
+        ReplayOf::Add(seq) => (format!("Add #{seq}"), json!({ "add": seq })),
+    };
+    note(format!("{subject} in {} on {}", visible(&queue.to_string()), backend.title()));
+    note(format!("{} {}", visible(plan.source.name()), payload_excerpt(&plan)));
     note(predicted_sentences(&plan.prediction));
     for warning in adds::replay_warnings(&plan) {
         terminal::warn(&warning);
@@ -70,11 +81,34 @@ pub async fn replay(backend: &Guarded, args: ReplayOptions) -> Result<u8, Error>
         Ok(report) => report,
         Err(error) => return exit_code(error),
     };
-    let (queue, decision) = (&job.queue, report.result.decision.as_str());
-    let row = queue.in_json(json!({ "id": job.id, "decision": decision, "job": report.result.job }));
-    print_result(args.json, &row);
+    row["decision"] = report.result.decision.as_str().into();
+    row["job"] = report.result.job.as_str().into();
+    print_result(args.json, &queue.in_json(row));
     note(&report.message);
     Ok(if report.is_created || report.is_deferred { 0 } else { CHANGED })
+}
+
+/// Returns the start of the payload that a replay sends.
+pub fn payload_excerpt(plan: &ReplayJob) -> String {
+    let edited = plan.edits.data.as_deref().map(Content::from);
+    let original = match &plan.source {
+        ReplaySource::Job(job) => Some(&job.data),
+        ReplaySource::Add(add) => add.data.as_ref(),
+        ReplaySource::Copy(copy) => Some(&copy.job.data),
+    };
+    edited.as_ref().or(original).map(|data| excerpt(data, PROMPT_BYTES_MAX)).unwrap_or_default()
+}
+
+/// Prints the command that replays the newest add that `owner` had made a duplicate, after its key or ID has been freed.
+pub async fn offer_replay(backend: &Guarded, address: &ServerUrl, queue: &QueueName, freed: &[&str], owner: &str) {
+    let Some(add) = adds::newest_discarded(backend, queue, freed, owner).await else { return };
+    let command = shell::command("replay", &address.arguments(), &[("queue", &queue.to_string())], "NUMBER");
+    if let Some(start) = command.as_ref().and_then(|command| command.strip_suffix("NUMBER")) {
+        note(format!(
+            "Add #{0} was the last to be discarded as a duplicate. To replay it:\n  {start}--add {0}",
+            add.id
+        ));
+    }
 }
 
 /// Returns where to read the confirmation from, or `None` if none is needed.

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use onceover_actions::queue_name;
 use onceover_backend::record::JobEnd;
-use onceover_backend::{Add, AddsMode, Backend, Capability, Content, Error, ErrorKind, System};
+use onceover_backend::{Add, AddsMode, Backend, Capability, Content, Decision, Error, ErrorKind, System};
 use onceover_explain::text::decision::{advice, full_sentence};
 use onceover_explain::text::record::end_sentence;
 use onceover_explain::text::visible;
@@ -16,6 +16,8 @@ use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+/// A longer job name is cut, and a longer queue name or key is not aligned.
+const COLUMN_WIDTH_MAX: usize = 32;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The total payload size to keep while adds are collected and sorted. Older adds are printed with only the size of their payload.
 const DATA_BYTES_MAX: usize = 256 * 1024 * 1024;
@@ -26,6 +28,9 @@ const DATA_BYTES_MAX: usize = 256 * 1024 * 1024;
 struct Line<'a> {
     /// Unix time in milliseconds.
     at: i64,
+    /// The number in an Onceover broker's add log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seq: Option<u64>,
     #[serde(flatten)]
     queue: Value,
     decision: &'a str,
@@ -97,7 +102,7 @@ pub async fn list(
     if backend.system() != System::Onceover {
         adds.sort_by_key(|add: &Add| add.at);
     }
-    print(&adds, json);
+    print(&adds, json, &mut Widths::default());
     Ok(pages.finish())
 }
 
@@ -111,6 +116,7 @@ async fn print_live(backend: &dyn Backend, queue: Option<&str>, filter: &str, js
         note(&warning);
     }
     let mut pages = search::adds(backend, queue, AddsMode::Live, filter).await?;
+    let mut widths = Widths::default();
     let (mut has_started, mut was_disconnected, mut reported) = (false, false, None);
     loop {
         match pages.next().await {
@@ -119,7 +125,7 @@ async fn print_live(backend: &dyn Backend, queue: Option<&str>, filter: &str, js
                     note("Reconnected.");
                 }
                 (has_started, was_disconnected) = (true, false);
-                print(&page.map(|page| page.rows).unwrap_or_default(), json);
+                print(&page.map(|page| page.rows).unwrap_or_default(), json, &mut widths);
                 if let Some(reasons) = pages.incomplete_note().filter(|reasons| reported.as_ref() != Some(reasons)) {
                     terminal::warn(&reasons);
                     reported = Some(reasons);
@@ -142,32 +148,52 @@ async fn print_live(backend: &dyn Backend, queue: Option<&str>, filter: &str, js
     }
 }
 
-fn print(adds: &[Add], json: bool) {
-    for add in adds {
-        let why = full_sentence(add);
-        if json {
-            print_json(add, &why);
-        } else {
-            let key = add.key.as_deref().map(|key| format!("  {}", visible(key))).unwrap_or_default();
-            // Onceover's explanations shorten or omit the job ID, which other commands need in full.
-            let job = add.job.as_deref().map(visible).filter(|id| !why.contains(&format!("`{id}`")));
-            let job = job.map(|id| format!(" (job {id})")).unwrap_or_default();
-            let end = add.trace.end.as_deref().map(|end| format!(" {}", end_sentence(end))).unwrap_or_default();
-            let start = Text::styled(Style::Dim, time(add.at)).then(format!("  {}", visible(&add.queue.to_string())));
-            terminal::print_wrapped(
-                start
-                    .then(Text::styled(Style::Accent, key))
-                    .then(format!("  {why}"))
-                    .then(Text::styled(Style::Dim, job))
-                    .then(end),
-            );
+/// The widths of the columns between the time and the explanation. They only grow, so that followed adds stay aligned.
+#[derive(Default)]
+struct Widths([usize; 4]);
+
+/// Returns an add's number, queue, job name, and key or custom job ID.
+fn cells(add: &Add) -> [String; 4] {
+    let duplicate_id = add.job.as_ref().filter(|_| add.decision == Decision::ExistingJobId);
+    let identity = duplicate_id.or(add.key.as_ref()).or(add.requested_id.as_ref()).filter(|_| add.schedule.is_none());
+    [
+        add.seq().map(|seq| format!("#{seq}")).unwrap_or_default(),
+        visible(&add.queue.to_string()).to_string(),
+        terminal::truncate(&visible(add.name.as_deref().unwrap_or_default()), COLUMN_WIDTH_MAX),
+        identity.map(|text| visible(text).to_string()).unwrap_or_default(),
+    ]
+}
+
+fn print(adds: &[Add], json: bool, Widths(widths): &mut Widths) {
+    if json {
+        return adds.iter().for_each(|add| print_json(add, &full_sentence(add)));
+    }
+    let rows: Vec<[String; 4]> = adds.iter().map(cells).collect();
+    for row in &rows {
+        for (width, cell) in widths.iter_mut().zip(row) {
+            *width = terminal::width(cell).min(COLUMN_WIDTH_MAX).max(*width);
         }
+    }
+    for (add, row) in adds.iter().zip(rows) {
+        let mut line = Text::styled(Style::Dim, time(add.at));
+        let styles = [Style::Dim, Style::Plain, Style::Plain, Style::Accent];
+        for ((cell, width), style) in row.into_iter().zip(*widths).zip(styles).filter(|((_, width), _)| *width > 0) {
+            let padding = " ".repeat(width.saturating_sub(terminal::width(&cell)));
+            line = line.then("  ").then(Text::styled(style, cell)).then(padding);
+        }
+        let why = full_sentence(add);
+        // Onceover's explanations shorten or omit the job ID, which other commands need in full.
+        let job = add.job.as_deref().map(visible).filter(|id| !why.contains(&format!("`{id}`")));
+        let job = job.map(|id| format!(" (job {id})")).unwrap_or_default();
+        let end = add.trace.end.as_deref().map(|end| format!(" {}", end_sentence(end))).unwrap_or_default();
+        terminal::print_wrapped(line.then(format!("  {why}")).then(Text::styled(Style::Dim, job)).then(end));
     }
 }
 
 fn print_json(add: &Add, why: &str) {
     let line = Line {
         at: add.at,
+        seq: add.seq(),
         queue: add.queue.json_fields(),
         decision: add.decision.as_str(),
         count: add.count,

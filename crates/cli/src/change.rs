@@ -10,6 +10,7 @@ use onceover_backend::{
     Backend, ChangeJobs, Consequence, Error, ErrorKind, Guarded, Job, JobChange, JobState, JobsQuery, Outcome, Plan,
     Refusal, Selection, Target,
 };
+use onceover_connect::ServerUrl;
 use onceover_explain::text::visible;
 use onceover_terminal as terminal;
 use serde_json::json;
@@ -24,7 +25,7 @@ const SAMPLE_BYTES_MAX: usize = 60;
 const SKIPPED_JOBS_MAX: usize = 20;
 
 /// Applies a change to one job, or to every job of a queue that matches the options.
-pub async fn change(backend: &Guarded, args: &ChangeOptions) -> Result<u8, Error> {
+pub async fn change(backend: &Guarded, address: &ServerUrl, args: &ChangeOptions) -> Result<u8, Error> {
     let (jobs, matches) = match &args.id {
         Some(id) => (find_one(backend, args, id).await?, HashMap::new()),
         None => find_all(backend, args).await?,
@@ -63,6 +64,12 @@ pub async fn change(backend: &Guarded, args: &ChangeOptions) -> Result<u8, Error
         note(format!("Job {} may have been {verb}.", visible(&job.id)));
     }
     note(actions::summary(&report, args.change));
+    if let [job] = &report.applied[..]
+        && args.change == JobChange::Remove
+    {
+        let freed: Vec<&str> = job.key.as_deref().into_iter().chain([&*job.id]).collect();
+        crate::add::offer_replay(backend, address, &job.queue, &freed, &job.id).await;
+    }
     Ok(match (report.has_failed(), report.skipped.is_empty()) {
         (true, _) => FAILURE,
         (false, true) => 0,
@@ -150,6 +157,7 @@ fn question(plan: &ChangeJobs) -> String {
         (JobChange::Retry, 1) => "Retry?".to_owned(),
         (JobChange::Promote, 1) => "Promote?".to_owned(),
         (JobChange::Remove, 1) => "Remove the job and release any key that it holds?".to_owned(),
+        (JobChange::Requeue, _) => "Requeue?".to_owned(),
         (JobChange::Retry, count) => format!("Retry {count} jobs?"),
         (JobChange::Promote, count) => format!("Promote {count} jobs?"),
         (JobChange::Remove, count) => format!("Remove {count} jobs and release any keys that they hold?"),

@@ -117,7 +117,7 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
         Operation::Release(mut options) => {
             release::release(&select(&mut options.queue).await?, &address, &options, recorder).await
         }
-        Operation::Change(mut options) => change::change(&select(&mut options.queue).await?, &options).await,
+        Operation::Change(mut options) => change::change(&select(&mut options.queue).await?, &address, &options).await,
         Operation::Replay(mut options) => add::replay(&select(&mut options.queue).await?, options).await,
         Operation::Queues(options) => queues::list(&connect().await?, &address, &options).await,
         Operation::Add(mut options, job) => add::add(&select(&mut options.queue).await?, &options, job).await,

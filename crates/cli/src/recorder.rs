@@ -2,6 +2,7 @@
 
 use onceover_actions::queues::clean_change;
 use onceover_activity::{ActivityLog, Change, Ending, Location, Outcome, Recording, Server, Source, Verb};
+use onceover_args::client::ReplayOf;
 use onceover_args::client::{Operation, RuleAction};
 use onceover_backend::{ChangeCounter, Decision, Error, ErrorKind, Guarded, JobChange, QueueName, Tally, WriteAccess};
 use onceover_broker::common::config::data_file;
@@ -160,6 +161,7 @@ fn job_verb(change: JobChange) -> Verb {
         JobChange::Retry => Verb::RETRY,
         JobChange::Promote => Verb::PROMOTE,
         JobChange::Remove => Verb::REMOVE,
+        JobChange::Requeue => Verb::REQUEUE,
     }
 }
 
@@ -183,7 +185,10 @@ pub fn describe(operation: &Operation) -> Option<Change> {
             };
             change.in_queue(&*options.queue)
         }
-        Operation::Replay(options) => Change::replay(Some(&options.queue), &options.id),
+        Operation::Replay(options) => match &options.source {
+            ReplayOf::Job(id) => Change::replay(Some(&options.queue), id),
+            ReplayOf::Add(seq) => Change::replay_logged(Some(&options.queue), *seq),
+        },
         Operation::Add(options, _) => Change::add(&options.queue),
         Operation::SetPaused(options, is_paused) => Change::set_paused(&options.queue, *is_paused),
         Operation::Clean(options, clean) => clean_change(&options.queue, clean.state.as_str(), clean.older_than_ms),

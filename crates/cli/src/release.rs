@@ -45,8 +45,12 @@ pub async fn release(
         let row = queue.in_json(json!({ "key": key.key, "owner": owner, "released": result.is_ok() }));
         print_result(args.json, &row);
     }
-    result.map_or_else(exit_code, |()| {
-        note("Released.");
-        Ok(0)
-    })
+    if let Err(error) = result {
+        return exit_code(error);
+    }
+    note("Released.");
+    if let Some(owner) = &key.owner {
+        crate::add::offer_replay(backend, address, &key.queue, &[&key.key], &owner.id).await;
+    }
+    Ok(0)
 }

@@ -9,11 +9,12 @@ use crate::{Client, DEPENDENCIES_MAX, Push, ServerKind, bunqueue, change, onceov
 use onceover_backend::{
     Add, AddKey, AddResult, AddSource, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
     Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobCopy, JobDetail, JobField, JobIdScope, JobLinks,
-    JobsQuery, Key, LOCAL_ONLY, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System,
-    TwinSearch, WaitingParent, Writer, async_trait,
+    JobsQuery, Key, LOCAL_ONLY, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, ReplayEdits,
+    ReplaySource, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
 };
 use std::sync::Arc;
 
+const NOT_ON_CONNECTION: &str = "For bunqueue queues, this action is available only on the local broker.";
 const NO_ADD_LOG: &str =
     "bunqueue has no add log. It reports decisions only to live subscribers, and never reports extended TTLs.";
 const CLEANS_ALL_STATES: &str = "bunqueue cleans waiting, prioritized and delayed jobs only all together. Use `onceoverd remove \
@@ -104,6 +105,9 @@ impl Backend for BrokerBackend {
     fn capabilities(&self) -> Capabilities {
         let in_protocol = Capabilities::all()
             .without(Capability::Administer, LOCAL_ONLY)
+            .without(Capability::Requeue, NOT_ON_CONNECTION)
+            .without(Capability::RemoveFlow, NOT_ON_CONNECTION)
+            .without(Capability::RunSchedule, NOT_ON_CONNECTION)
             .without(Capability::Restore, "Released keys cannot be restored over this connection.")
             .without(Capability::RemoveCompleted, change::COMPLETED_NOT_REMOVABLE)
             .without(Capability::LiveCapture, "Live capture would show nothing more on this server.");
@@ -234,6 +238,13 @@ impl Backend for BrokerBackend {
         self.client.detail(id).await
     }
 
+    async fn load_add(&self, add: &Add) -> Result<Option<Add>, Error> {
+        match self.client.kind() {
+            ServerKind::Onceover => onceover::logged_add::load(&self.client, add).await,
+            ServerKind::Bunqueue => Ok(None),
+        }
+    }
+
     fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
         self.client.schedules(queue)
     }
@@ -255,18 +266,21 @@ impl Writer for BrokerBackend {
         self.client_for_change(jobs.len()).change_jobs(jobs, change).await
     }
 
-    async fn replay(&self, job: &Job, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
-        self.send(&self.client.replay_command(job, data, replace).await?).await
+    async fn replay(&self, job: &Job, edits: &ReplayEdits) -> Result<AddResult, Error> {
+        self.send(&self.client.command_of_job(job, edits).await?).await
+    }
+
+    async fn replay_add(&self, add: &Add, edits: &ReplayEdits) -> Result<AddResult, Error> {
+        self.send(&self.client.replay_command(&ReplaySource::Add(Box::new(add.clone())), edits).await?).await
     }
 
     async fn stored_add(&self, job: &Job) -> Result<(serde_json::Value, Option<Vec<u8>>), Error> {
-        let Push { fields, data } = self.client.replay_command(job, None, false).await?;
+        let Push { fields, data } = self.client.command_of_job(job, &ReplayEdits::default()).await?;
         Ok((fields, data.map(Vec::from)))
     }
 
-    async fn replay_copy(&self, copy: &JobCopy, data: Option<&str>, replace: bool) -> Result<AddResult, Error> {
-        let stored = Push { fields: copy.fields.clone(), data: copy.data.clone().map(Into::into) };
-        self.send(&self.client.edited(stored, data, replace)?).await
+    async fn replay_copy(&self, copy: &JobCopy, edits: &ReplayEdits) -> Result<AddResult, Error> {
+        self.send(&self.client.replay_command(&ReplaySource::Copy(Box::new(copy.clone())), edits).await?).await
     }
 
     async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {

@@ -61,6 +61,7 @@ impl Client {
                 json!({ "cmd": "RetryCompleted", "queue": job.queue.name, "id": job.id })
             }
             (JobChange::Retry, _) => json!({ "cmd": "RetryDlq", "queue": job.queue.name, "jobId": job.id }),
+            (JobChange::Requeue, state) => return Ok(Refusal::NotActive(state).into()),
             (JobChange::Promote, _) => json!({ "cmd": "Promote", "id": job.id }),
             (JobChange::Remove, JobState::Failed) => {
                 json!({ "cmd": "RemoveDlqJob", "queue": job.queue.name, "jobId": job.id })

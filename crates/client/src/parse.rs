@@ -63,6 +63,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
         error: string(&job["failedReason"]).map(Content::from),
         data: json(&job["data"]).unwrap_or_default().into(),
         truncated_digest: None,
+        progress: json(&job["progress"]).filter(|_| state == JobState::Active).map(Content::from),
         links: RowLinks {
             depends_on: job["dependsOn"].as_array().into_iter().flatten().filter_map(string).collect(),
             repeats: job["repeat"].is_object(),
@@ -112,6 +113,8 @@ pub(crate) fn schedule(schedule: &Value) -> Option<Schedule> {
         time_zone: string(&schedule["timezone"]),
         every_ms: schedule["repeatEvery"].as_u64(),
         next_at: timestamp(&schedule["nextRun"]),
-        state: onceover_backend::ScheduleState::Running,
+        runs: schedule["executions"].as_u64(),
+        runs_max: schedule["maxLimit"].as_u64(),
+        ..Schedule::default()
     })
 }

@@ -48,17 +48,30 @@ impl Client {
     pub fn add_command(&self, queue: &QueueName, job: &NewJob) -> Result<Push, Error> {
         // Without a name, the server would take one from the payload's `name` field and remove it there.
         let name = if job.name.is_empty() { "default" } else { &job.name };
-        let dedup =
-            job.key.as_ref().map(|_| json!({ "ttl": job.ttl_ms, "extend": job.extend, "replace": job.replace }));
+
         let backoff = job.backoff.map(|RetryDelay { kind, delay_ms }| {
             kind.map_or_else(|| json!(delay_ms), |kind| json!({ "type": kind, "delay": delay_ms }))
         });
         let fields = json!({
-            "queue": queue.name, "name": name, "jobId": job.id, "delay": job.delay_ms, "uniqueKey": job.key, "dedup": dedup,
+            "queue": queue.name, "name": name, "jobId": job.id, "delay": job.delay_ms, "uniqueKey": job.key, "dedup": self.dedup_fields(job)?,
             "priority": job.priority, "maxAttempts": job.attempts, "backoff": backoff, "lifo": job.lifo.then_some(true),
             "removeOnComplete": job.remove_on_complete.then_some(true), "removeOnFail": job.remove_on_fail.then_some(true),
         });
         Ok(Push { fields, data: Some(self.pack_payload(&job.data)?) })
+    }
+
+    /// Returns the `dedup` field of a job. Fails if the server would ignore one of its options.
+    pub(crate) fn dedup_fields(&self, job: &NewJob) -> Result<Value, Error> {
+        if job.reschedule {
+            return Err(Error::invalid("dedup.reschedule", "Only BullMQ supports `reschedule`."));
+        }
+        if job.keep_last && self.kind == ServerKind::Bunqueue {
+            return Err(Error::invalid("dedup.keepLastIfActive", "bunqueue does not support `keepLastIfActive`."));
+        }
+        let keep_last = job.keep_last.then_some(true);
+        let dedup =
+            json!({ "ttl": job.ttl_ms, "extend": job.extend, "replace": job.replace, "keepLastIfActive": keep_last });
+        Ok(if job.key.is_some() { dedup } else { Value::Null })
     }
 
     /// Sends an add at most once, and returns the server's response.

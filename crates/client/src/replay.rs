@@ -1,9 +1,10 @@
 //! Reconstructs the add of a job from its record.
 
 use crate::Client;
+use crate::onceover::logged_add::logged_command;
 use crate::packed::PackedRecord;
 use crate::push::Push;
-use onceover_backend::{Error, ErrorKind, Job, JobAction, JobLinks, Refusal};
+use onceover_backend::{Error, ErrorKind, Job, JobAction, JobLinks, Refusal, ReplayEdits, ReplaySource};
 use onceover_engine::model::deduplication_rule::is_rule_key;
 use serde_json::{Value, json};
 
@@ -34,8 +35,19 @@ const UNKNOWN_DELAY: &str = "The job was added with a delay, which the server ov
     add it again with `onceoverd add --delay`.";
 
 impl Client {
-    /// Reads a job and returns a command that adds it again, with `data` (JSON) as its payload if given.
-    pub async fn replay_command(&self, job: &Job, data: Option<&str>, must_replace: bool) -> Result<Push, Error> {
+    /// Returns the command that sends an add again.
+    pub async fn replay_command(&self, source: &ReplaySource, edits: &ReplayEdits) -> Result<Push, Error> {
+        match source {
+            ReplaySource::Job(job) => self.command_of_job(job, edits).await,
+            ReplaySource::Add(add) => self.edited(logged_command(add)?, edits),
+            ReplaySource::Copy(copy) => {
+                self.edited(Push { fields: copy.fields.clone(), data: copy.data.clone().map(Into::into) }, edits)
+            }
+        }
+    }
+
+    /// Reads a job and returns a command that adds it again.
+    pub async fn command_of_job(&self, job: &Job, edits: &ReplayEdits) -> Result<Push, Error> {
         let gone = || Error::new(ErrorKind::InvalidInput, format!("Job {} and its payload no longer exist.", job.id));
         let PackedRecord { record, data: stored } = self.connection.packed_record(&job.id).await?.ok_or_else(gone)?;
         let delay = original_delay(&record).ok_or_else(|| Refusal::Unsupported(UNKNOWN_DELAY.to_owned()))?;
@@ -47,7 +59,7 @@ impl Client {
             fields["backoff"] = record["backoffConfig"].clone();
         }
         // A key that a rule derived from the old payload does not apply to a new one.
-        if data.is_some() && record["uniqueKey"].as_str().is_some_and(is_rule_key) {
+        if (edits.data.is_some() || edits.name.is_some()) && record["uniqueKey"].as_str().is_some_and(is_rule_key) {
             fields["uniqueKey"] = Value::Null;
         }
         if !fields["uniqueKey"].is_null() {
@@ -56,17 +68,25 @@ impl Client {
             fields["dedup"] = json!({ "ttl": ttl, "extend": extend, "replace": replace });
         }
         // A stored payload that cannot be sent again does not matter if it is being replaced.
-        let stored = if data.is_some() { None } else { stored? };
-        self.edited(Push { fields, data: stored }, data, must_replace)
+        let stored = if edits.data.is_some() { None } else { stored? };
+        self.edited(Push { fields, data: stored }, edits)
     }
 
-    /// Gives a stored add another payload (JSON) or the `replace` option.
-    pub(crate) fn edited(&self, add: Push, data: Option<&str>, must_replace: bool) -> Result<Push, Error> {
+    fn edited(&self, add: Push, edits: &ReplayEdits) -> Result<Push, Error> {
         let Push { mut fields, data: stored } = add;
-        if must_replace && fields["dedup"].is_object() {
+        if let Some(name) = &edits.name {
+            fields["name"] = if name.is_empty() { "default" } else { name }.into();
+        }
+        if let Some(edited) = &edits.options {
+            fields["jobId"] = json!(edited.id);
+            fields["delay"] = json!(edited.delay_ms);
+            fields["uniqueKey"] = json!(edited.key);
+            fields["dedup"] = self.dedup_fields(edited)?;
+        }
+        if edits.replace && fields["dedup"].is_object() {
             fields["dedup"]["replace"] = true.into();
         }
-        Ok(Push { fields, data: data.map_or(Ok(stored), |data| self.pack_payload(data).map(Some))? })
+        Ok(Push { fields, data: edits.data.as_deref().map_or(Ok(stored), |data| self.pack_payload(data).map(Some))? })
     }
 }
 
@@ -79,6 +99,7 @@ pub(crate) fn links(record: &Value) -> JobLinks {
         is_scheduled: !record["repeat"].is_null(),
         has_custom_id: !record["customId"].is_null(),
         dedup: crate::parse::dedup(record),
+        delay_ms: original_delay(record).unwrap_or(0),
         unsupported: unknown_delay.into_iter().collect(),
         ..JobLinks::default()
     }

@@ -21,7 +21,7 @@ use onceover_explain::rows::add::{AddFacts, build_filter};
 use onceover_explain::rows::remote::{UNREPORTED_ADD_FIELDS, add_facts, add_row};
 use onceover_explain::rows::values::payload_text;
 use onceover_explain::text::content::{text_or_size, undecided_note};
-use onceover_explain::text::decision::{OVERWRITTEN, advice, became, script_response, traced_steps};
+use onceover_explain::text::decision::{OVERWRITTEN, advice, advised_trial, became, script_response, traced_steps};
 use onceover_explain::text::key::stuck_cause;
 use onceover_explain::text::queue_health::PAUSED;
 use onceover_explain::text::record::end_sentence;
@@ -231,6 +231,7 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
         asked,
         steps: traced_steps(add),
         advice: advice(add),
+        trial: advised_trial(add),
         key_before: None,
         key_after: None,
         data: data.as_ref().map(text),

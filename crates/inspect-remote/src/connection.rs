@@ -4,9 +4,9 @@ use crate::cache::{Cache, key_name};
 use crate::edit::{self, LoadedPayloads};
 use crate::jobs::{self, Search};
 use crate::key_summary::{scan_status, stuck};
-use crate::new_job::ADD_OPTIONS;
+use crate::new_job::add_options;
 use crate::poller::{Poller, is_disconnected};
-use crate::{adds, compose, flow, history, job, keys, queues, replay, why};
+use crate::{adds, compose, flow, history, job, keys, queues, replay, requeue, run_schedule, why};
 use onceover_actions::ui;
 use onceover_activity::{Ending, Outcome};
 use onceover_backend::{
@@ -15,7 +15,7 @@ use onceover_backend::{
 use onceover_broker::BrokerHandle;
 use onceover_engine::time::Millis;
 use onceover_explain::api::request::{ConnectionRequest, QueueAction, QueueQuery, Request};
-use onceover_explain::api::result::done;
+use onceover_explain::api::result::{bad_request, done};
 use onceover_explain::api::view::{
     Action, ActionResult, ActionStatus, ApiError, ApiErrorCode, BrokerState, CaptureStatus, ConnectionList,
     ConnectionProblem, ConnectionView, NavCounts, Overview, PollResult, Reply,
@@ -50,6 +50,7 @@ pub struct Connection {
     replaced_at: Option<Instant>,
     pub plans: ui::Plans,
     pub replays: replay::Replays,
+    pub schedule_runs: run_schedule::Plans,
     /// When the live capture that this window started ends.
     own_capture: Mutex<Option<Instant>>,
     pub loaded_payloads: Mutex<LoadedPayloads>,
@@ -74,6 +75,7 @@ impl Connection {
             replaced_at: None,
             plans: ui::Plans::default(),
             replays: replay::Replays::default(),
+            schedule_runs: run_schedule::Plans::default(),
             own_capture: Mutex::default(),
             loaded_payloads: Mutex::default(),
             cache: Arc::default(),
@@ -183,8 +185,15 @@ impl Connection {
                 QueueQuery::Jobs(query) => Reply::Jobs(jobs::page(self, &query).await?),
                 QueueQuery::Job { id } => Reply::Job(Box::new(job::open(self, &id).await?)),
                 QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
-                QueueQuery::JobsPreview { action: Action::Replay, jobs, add, data_text } => {
-                    Reply::JobsPreview(replay::preview(self, jobs, add, data_text).await?)
+                QueueQuery::JobsPreview { action: Action::Replay, jobs, add, data_text, edited } => {
+                    Reply::JobsPreview(replay::preview(self, jobs, add, data_text, edited.as_deref()).await?)
+                }
+                QueueQuery::JobsPreview { action: Action::Return, jobs, .. } => {
+                    Reply::JobsPreview(requeue::preview(self, jobs).await?)
+                }
+                QueueQuery::RemoveFlowPreview { id } => Reply::ChangePreview(ui::flows::preview(self, id).await?),
+                QueueQuery::RunSchedulePreview(schedule) => {
+                    Reply::ChangePreview(run_schedule::preview(self, schedule).await?)
                 }
                 QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs, .. } => {
                     Reply::JobsPreview(ui::purge::preview(self, action, jobs).await?)
@@ -217,6 +226,12 @@ impl Connection {
             QueueAction::RetryJob { id } => ui::jobs::apply_one(self, plan, Action::Retry, id).await?,
             QueueAction::PromoteJob { id } => ui::jobs::apply_one(self, plan, Action::Promote, id).await?,
             QueueAction::RemoveJob { id } => ui::jobs::apply_one(self, plan, Action::Remove, id).await?,
+            QueueAction::ReturnJob { id } => requeue::apply(self, plan, id).await?,
+            QueueAction::RemoveFlow { id } => ui::flows::remove(self, plan, id).await?,
+            QueueAction::RunSchedule(schedule) => run_schedule::apply(self, plan, schedule).await?,
+            QueueAction::BulkJobs { action: Action::Return, .. } => {
+                return Err(bad_request("action: must be retry, remove or promote"));
+            }
             QueueAction::SendAdd(add) => compose::send(self, &add, plan).await?,
             QueueAction::EditJobData { id, data_mark, data_text, generation: _ } => {
                 edit::edit_data(self, id, &data_mark, &data_text).await?
@@ -343,7 +358,7 @@ impl Connection {
             may_change: self.backend.write_access() != WriteAccess::Denied,
             change_ms_left,
             capabilities: self.backend.capabilities().into(),
-            add_options: ADD_OPTIONS.map(str::to_owned).to_vec(),
+            add_options: add_options(self.backend.system()),
             can: self.can(),
             lists: self.lists(),
             unknown: self.unknown(),

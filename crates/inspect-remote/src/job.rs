@@ -6,9 +6,11 @@ use crate::edit::data_mark;
 use crate::lifecycle::lifecycle;
 use crate::local::broker_down;
 use onceover_actions::jobs::refusals;
+use onceover_backend::job_options::long_name;
 use onceover_backend::record::RecordedJob;
 use onceover_backend::{
-    Add, Backend, Content, Job, JobAction, JobChange, JobDetail as BackendJob, JobField, JobState, KeyKind, System,
+    Add, Backend, Capability, Content, Job, JobAction, JobChange, JobDetail as BackendJob, JobField, JobState, KeyKind,
+    System,
 };
 use onceover_broker::observe::job_record::Worker;
 use onceover_explain::api::request::JobPart;
@@ -18,6 +20,7 @@ use onceover_explain::api::view::{
     NotLoaded, Text, TimeEntry, TimelineEntry,
 };
 use onceover_explain::query::limits::JOB_ADDS_MAX;
+use onceover_explain::rows::job::progress_label;
 use onceover_explain::rows::values::split_qualified_id;
 use onceover_explain::text::blocker::{FailedJob, describe, no_children};
 use onceover_explain::text::content::text_or_size;
@@ -33,7 +36,7 @@ const RECORD_FIELDS: [JobField; 5] =
 pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiError> {
     let mut detail = read(connection, name).await?;
     add_runs(connection, &mut detail).await?;
-    let can = action_statuses(connection, &detail.job).await;
+    let can = action_statuses(connection, &detail).await;
     let (blocker, blocker_note) = match blocker(connection, &detail).await {
         Ok(blocker) => (blocker, None),
         Err(error) => (None, Some(format!("Cannot check whether a child has failed. {}", error.message))),
@@ -56,12 +59,16 @@ pub async fn open(connection: &Connection, name: &str) -> Result<JobDetail, ApiE
         options: option_list(&options),
         times: times.collect(),
         life: lifecycle(&detail, &options, cache.now()),
-        in_flow: detail.parent.is_some() || !detail.children.is_empty() || detail.has_more_children,
+        in_flow: is_in_flow(&detail),
         family: Family::default(),
         generation: 0,
         data_mark: data_mark(job),
         add_seq: origin.map(|(seq, _)| *seq),
-        progress: detail.progress.as_ref().and_then(Content::text).filter(|text| *text != "0").map(str::to_owned),
+        progress: detail
+            .progress
+            .as_ref()
+            .and_then(Content::text)
+            .and_then(|json| if json.parse::<f64>().is_ok() { progress_label(json) } else { Some(json.to_owned()) }),
         data: text(&job.data),
         result: detail.result.as_ref().map(text),
         errors: errors(&detail.errors),
@@ -186,16 +193,30 @@ fn raw(detail: &BackendJob) -> Text {
 }
 
 /// Returns the actions on a job, each disabled with its reason if it would be refused or that cannot be checked.
-async fn action_statuses(connection: &Connection, job: &Job) -> Vec<ActionStatus> {
-    let [retry, promote, remove] = [JobChange::Retry, JobChange::Promote, JobChange::Remove].map(JobAction::Change);
-    let reasons =
-        match refusals(&connection.backend, job, [retry, promote, remove, JobAction::Replay, JobAction::Edit]).await {
-            Ok(refusals) => refusals.map(|refusal| Some(refusal?.to_string())),
-            Err(error) => std::array::from_fn(|_| Some(error.message.clone())),
-        };
-    let actions =
-        [Action::Retry, Action::Promote, Action::Remove, Action::Replay, Action::Edit].into_iter().zip(reasons);
-    actions.map(|(action, reason)| ActionStatus { action, allowed: reason.is_none(), reason }).collect()
+async fn action_statuses(connection: &Connection, detail: &BackendJob) -> Vec<ActionStatus> {
+    let [retry, promote, remove, requeue] =
+        [JobChange::Retry, JobChange::Promote, JobChange::Remove, JobChange::Requeue].map(JobAction::Change);
+    let actions = [retry, promote, remove, JobAction::Replay, JobAction::Edit, requeue];
+    let reasons = match refusals(&connection.backend, &detail.job, actions).await {
+        Ok(refusals) => refusals.map(|refusal| Some(refusal?.to_string())),
+        Err(error) => std::array::from_fn(|_| Some(error.message.clone())),
+    };
+    let actions = [Action::Retry, Action::Promote, Action::Remove, Action::Replay, Action::Edit, Action::Return];
+    let mut statuses = Vec::new();
+    for (action, reason) in actions.into_iter().zip(reasons) {
+        let reason = reason.or_else(|| crate::requeue::refusal(detail).filter(|_| action == Action::Return));
+        statuses.push(ActionStatus::new(action, reason));
+    }
+    if is_in_flow(detail) {
+        let unsupported = connection.backend.capabilities().reason(Capability::RemoveFlow).map(str::to_owned);
+        let active = (detail.job.state == JobState::Active).then(|| "The job is active.".to_owned());
+        statuses.push(ActionStatus::new(Action::RemoveFlow, unsupported.or(active)));
+    }
+    statuses
+}
+
+fn is_in_flow(detail: &BackendJob) -> bool {
+    detail.parent.is_some() || !detail.children.is_empty() || detail.has_more_children
 }
 
 /// Parses a JSON value. One that is not loaded becomes a string that says so.
@@ -224,16 +245,20 @@ const NON_OPTION_FIELDS: [&str; 14] = [
     "childrenCompleted",
 ];
 
-/// Lists the options that are set, by the server's names for them.
+/// Options that BullMQ and Bull set for themselves. The job's raw record has them.
+const INTERNAL_OPTIONS: [&str; 3] = ["prevMillis", "repeatJobKey", "timestamp"];
+
+/// Lists the options that are set, by the names in the library's documentation.
 fn option_list(options: &Value) -> Vec<Named> {
     let is_set = |value: &Value| !matches!(value, Value::Null | Value::Bool(false)) && *value != json!([]);
     let entries = options.as_object().into_iter().flatten();
     let entries = entries.filter(|(name, value)| is_set(value) && !NON_OPTION_FIELDS.contains(&name.as_str()));
-    entries.map(|(name, value)| Named { name: name.clone(), value: value.to_string() }).collect()
+    let entries = entries.filter(|(name, _)| !INTERNAL_OPTIONS.contains(&name.as_str()));
+    entries.map(|(name, value)| Named { name: long_name(name).to_owned(), value: value.to_string() }).collect()
 }
 
 /// Adds the runs that the local broker has recorded.
-async fn add_runs(connection: &Connection, detail: &mut BackendJob) -> Result<(), ApiError> {
+pub async fn add_runs(connection: &Connection, detail: &mut BackendJob) -> Result<(), ApiError> {
     let Some(broker) = &connection.broker else { return Ok(()) };
     let queue = connection.ids.queue(&detail.job.queue).into_owned();
     let id = detail.job.id.clone();

@@ -9,7 +9,7 @@ use onceover_explain::api::request::{JobsQuery, JobsSort};
 use onceover_explain::api::view::{ApiError, ApiErrorCode, JobCounts, JobKey, JobRow, JobsPage, SearchMatch};
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, REMOTE_ROW_BYTES_MAX, REMOTE_SORTED_JOBS_MAX, SEARCH_TIME_MAX};
-use onceover_explain::rows::job::{Field, JobFacts, add_to_counts, count_in_state};
+use onceover_explain::rows::job::{Field, JobFacts, add_to_counts, count_in_state, progress_label};
 use onceover_explain::rows::remote::{job_facts, strategy, ttl_ms};
 use onceover_explain::text::content::{incomplete_note, text_or_size};
 use onceover_explain::text::words::{backend_state_view, count};
@@ -267,6 +267,7 @@ impl Cache {
                 // In bunqueue and Onceover records, `attempts` is the number of attempts made.
                 .then(|| options["maxAttempts"].as_u64().or(options["attempts"].as_u64()).unwrap_or(1).max(1))
                 .and_then(|max| u32::try_from(max).ok()),
+            progress: job.progress.as_ref().and_then(|progress| progress_label(progress.known_text())),
             large_bytes: job.data.bytes().filter(|bytes| *bytes > LARGE_BYTES as u64),
             ..facts.row(job.key.as_ref().map(|key| self.job_key(job, key)))
         }

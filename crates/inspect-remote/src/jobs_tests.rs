@@ -9,6 +9,7 @@ use onceover_explain::api::view::{Action, ActionResult, JobState as State, Reply
 fn job(id: &str, state: JobState, data: &str) -> JobDetail {
     let job = Job {
         removed_at: None,
+        progress: None,
         queue: queue(),
         id: id.to_owned(),
         name: "ship".to_owned(),
@@ -126,6 +127,7 @@ async fn ineligible_jobs_are_skipped() {
     let Ok(Reply::JobsPreview(preview)) = connection
         .handle(
             Request::QueueQuery(QueueQuery::JobsPreview {
+                edited: None,
                 action: Action::Retry,
                 jobs: all.clone(),
                 add: None,
@@ -151,6 +153,7 @@ async fn a_replay_requires_valid_json() {
     let id = listed(&connection, "id:1").await.rows[0].id.clone();
     let replay = |data: &str| {
         Request::Connection(ConnectionRequest::ReplayJob(ReplayJob {
+            edited: None,
             replaces: None,
             after_removal: None,
             id: id.clone(),

@@ -34,7 +34,9 @@ mod poller;
 mod queues;
 mod refresh_budget;
 mod replay;
+mod requeue;
 mod row_source;
+mod run_schedule;
 mod saved;
 mod why;
 
@@ -42,7 +44,7 @@ pub use connection::Connection;
 pub use connections::Connections;
 pub use job::removed_detail;
 pub use local::{LocalChanges, LocalCounts, LocalReader};
-pub use new_job::ADD_OPTIONS;
+pub use new_job::add_options;
 pub use saved::fields::{build_address, parse_address};
 pub use saved::{Editor, Keychain, KeychainFuture};
 

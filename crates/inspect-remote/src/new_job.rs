@@ -1,18 +1,20 @@
 //! Converts the composer's add to a job for a backend. An option that would be ignored is an error.
 
 use onceover_actions::adds::compact_payload;
-use onceover_backend::{NewJob, QueueSystem, RetryDelay};
+use onceover_backend::{NewJob, QueueSystem, RetryDelay, System};
 use onceover_explain::api::new_add::{BackoffKind, NewAdd};
 use onceover_explain::compose::check::Invalid;
 use serde_json::json;
 
 /// The fields of [`NewAdd`] that backends accept besides the queue, the name and the payload.
-pub const ADD_OPTIONS: [&str; 12] = [
+const ADD_OPTIONS: [&str; 14] = [
     "jobId",
     "dedupId",
     "ttlMs",
     "extend",
     "replace",
+    "keepLastIfActive",
+    "reschedule",
     "delayMs",
     "priority",
     "attempts",
@@ -22,6 +24,34 @@ pub const ADD_OPTIONS: [&str; 12] = [
     "removeOnFail",
 ];
 const NEEDS_KEY: &str = "has no effect without a deduplication key.";
+
+/// Returns the fields of [`NewAdd`] that a system accepts besides the queue, the name and the payload.
+pub fn add_options(system: System) -> Vec<String> {
+    let lacking: &[&str] = match system {
+        System::BullMq => &[],
+        System::Onceover => &["reschedule"],
+        System::Bunqueue => &["keepLastIfActive", "reschedule"],
+        System::Bull => &["extend", "replace", "keepLastIfActive", "reschedule"],
+    };
+    ADD_OPTIONS.into_iter().filter(|option| !lacking.contains(option)).map(str::to_owned).collect()
+}
+
+/// Returns the fields that a replay can edit.
+pub fn editable(queue: String, job: &NewJob) -> NewAdd {
+    NewAdd {
+        queue,
+        name: job.name.clone(),
+        job_id: job.id.clone(),
+        delay_ms: job.delay_ms,
+        dedup_id: job.key.clone(),
+        ttl_ms: job.ttl_ms,
+        extend: job.extend,
+        replace: job.replace,
+        keep_last_if_active: job.keep_last,
+        reschedule: job.reschedule,
+        ..NewAdd::default()
+    }
+}
 
 pub fn convert(add: &NewAdd) -> Result<NewJob, Invalid> {
     let is_local = QueueSystem::split_local_id(&add.queue).0 != QueueSystem::Bunqueue;
@@ -53,6 +83,8 @@ pub fn convert(add: &NewAdd) -> Result<NewJob, Invalid> {
         ttl_ms: add.ttl_ms,
         extend: add.extend,
         replace: add.replace,
+        keep_last: add.keep_last_if_active,
+        reschedule: add.reschedule,
     })
 }
 
@@ -73,6 +105,8 @@ fn check_options(add: &NewAdd, is_local: bool) -> Result<(), Invalid> {
         (lacks_key && add.ttl_ms.is_some(), "dedup.ttl", NEEDS_KEY),
         (lacks_key && add.extend, "dedup.extend", NEEDS_KEY),
         (lacks_key && add.replace, "dedup.replace", NEEDS_KEY),
+        (lacks_key && add.keep_last_if_active, "dedup.keepLastIfActive", NEEDS_KEY),
+        (lacks_key && add.reschedule, "dedup.reschedule", NEEDS_KEY),
         (add.ttl_ms == Some(0), "dedup.ttl", "must be longer than 0. Omit it to hold the key until the job finishes."),
         (add.extend && add.ttl_ms.is_none(), "dedup.extend", "has no effect without a TTL."),
     ];
@@ -90,7 +124,7 @@ fn unsupported_option(add: &NewAdd) -> Option<String> {
     let (name, _) = set.find(|(name, _)| !ADD_OPTIONS.contains(&name.as_str()))?;
     let protocol_name = match name.as_str() {
         "dedupHash" => "dedup.hash",
-        "keepLastIfActive" => "dedup.keepLastIfActive",
+
         "jobTtlMs" => "ttl",
         name => name.trim_end_matches("Ms"),
     };

@@ -4,6 +4,7 @@ use crate::cache::Cache;
 use crate::connection::Connection;
 use onceover_backend::{
     Backend, Capabilities, Capability, Instant, JobState, Omission, OmissionLog, Queue, Schedule, ScheduleState,
+    scripted,
 };
 use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
@@ -111,7 +112,7 @@ pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result
     schedules.iter().for_each(|schedule| cache.names.register(&schedule.queue));
     let all = schedules.len() as u64;
     let mut rows: Vec<ScheduleRow> = schedules.iter().map(|schedule| schedule_row(connection.ids, schedule)).collect();
-    rows.retain(|row| word.is_in(row.name.as_bytes()) || word.is_in(row.queue.as_bytes()));
+    rows.retain(|row| [&row.name, &row.job_name, &row.queue].iter().any(|text| word.is_in(text.as_bytes())));
     match query.sort {
         SchedulesSort::Name => rows.sort_by(|a, b| a.name.cmp(&b.name)),
         SchedulesSort::Queue => rows.sort_by(|a, b| (&a.queue, &a.name).cmp(&(&b.queue, &b.name))),
@@ -174,6 +175,11 @@ fn schedule_row(ids: Ids, schedule: &Schedule) -> ScheduleRow {
         next_run: schedule.next_at.unwrap_or(i64::MAX),
         finished: schedule.next_at.is_none() || schedule.state == ScheduleState::Finished,
         last: if matches!(schedule.state, ScheduleState::Stopped(_)) { "stopped".to_owned() } else { String::new() },
+        executions: schedule.runs.unwrap_or(0),
+        executions_unknown: schedule.runs.is_none(),
+        limit: schedule.runs_max,
+        last_at: schedule.last_run_at,
+        job_id_stem: schedule.next_job.as_deref().and_then(scripted::schedule),
         note: schedule_note("The schedule", &schedule.state),
         ..ScheduleRow::default()
     }

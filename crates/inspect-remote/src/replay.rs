@@ -2,14 +2,16 @@
 
 use crate::connection::Connection;
 use crate::job::read;
+use crate::new_job::{convert, editable};
 use onceover_actions::ui::failed_change;
 use onceover_actions::{adds, jobs};
 use onceover_activity::Ending;
 use onceover_backend::{
-    self as backend, Add, Backend, Capability, Decision, Job, JobAction, JobCopy, JobState, KeyKind, Plan, ReplaySource,
+    self as backend, Add, Backend, Capability, Decision, ErrorKind, Job, JobAction, JobCopy, JobState, KeyKind, Plan,
+    ReplayEdits, ReplaySource,
 };
 use onceover_engine::model::key::{DecisionCode, Outcome};
-use onceover_explain::api::request::{JobSelection, ReplayJob};
+use onceover_explain::api::request::{JobSelection, NewAdd, ReplayJob};
 use onceover_explain::api::result::{bad_request, done, refused};
 use onceover_explain::api::view::{
     Action, ActionResult, ApiError, ApiErrorCode, BlockingKey, JobCounts, JobsPreview, RefusalCode, ReplayPrediction,
@@ -75,6 +77,7 @@ pub async fn preview(
     selection: JobSelection,
     seq: Option<u64>,
     data: Option<String>,
+    edited: Option<&NewAdd>,
 ) -> Result<JobsPreview, ApiError> {
     let id = match &selection {
         JobSelection::Ids { ids } if ids.len() == 1 => &ids[0],
@@ -84,7 +87,8 @@ pub async fn preview(
         Some(seq) => source_of_add(connection, seq, id).await?,
         None => source_of_job(connection, id).await?,
     };
-    let plan = connection.backend.plan_replay(source, data).await?;
+    let edits = edits(&source, data, edited)?;
+    let plan = connection.backend.plan_replay(source, edits).await?;
     let (prediction, copy) = describe_prediction(connection, &plan).await;
     let cache = connection.cache();
     Ok(JobsPreview {
@@ -103,6 +107,15 @@ pub async fn preview(
         note: joined(adds::replay_warnings(&plan)),
         plan: connection.replays.plans.insert(Subject::job(Action::Replay, id), 1, Previewed { plan, seq, copy }),
     })
+}
+
+fn edits(source: &ReplaySource, data: Option<String>, edited: Option<&NewAdd>) -> Result<ReplayEdits, backend::Error> {
+    let Some(edited) = edited else { return Ok(ReplayEdits::with_data(data)) };
+    // The payload is passed separately, so that an unedited one is sent exactly as it is stored.
+    let job = convert(&NewAdd { data_text: None, origin: None, ..edited.clone() })
+        .map_err(|invalid| backend::Error::new(ErrorKind::InvalidInput, invalid.message))?;
+    let name = Some(job.name.clone()).filter(|name| name != source.name());
+    Ok(ReplayEdits { data, name, options: Some(job), replace: false })
 }
 
 /// Returns a recorded add as it was sent. If the server recorded only a part of it, the rest comes from the job `id`.
@@ -138,6 +151,7 @@ async fn describe_prediction(
     let prediction = &plan.prediction;
     let decision = prediction.decision;
     let mut view = ReplayPrediction {
+        original: Box::new(editable(connection.ids.queue(plan.source.queue()).into_owned(), &plan.original)),
         why: predicted_sentences(prediction),
         headline: predicted_headline(prediction).to_owned(),
         reason: predicted_reason(prediction),
@@ -158,9 +172,11 @@ async fn describe_prediction(
         return (view, None);
     }
     let mut copy = None;
-    if let ReplaySource::Job(job) = &plan.source {
+    if let ReplaySource::Job(job) = &plan.source
+        && job.id == held.key
+    {
         // A job that is too large to copy could not be replayed after its removal, so that is not offered.
-        let Ok(copied) = connection.backend.copy_job(job, prediction.add.dedup).await else { return (view, None) };
+        let Ok(copied) = connection.backend.copy_job(job).await else { return (view, None) };
         copy = Some(copied);
     }
     view.blocking_job = Some(connection.ids.job(&held.queue, &held.key));
@@ -173,7 +189,7 @@ pub async fn apply(
     plan_id: Option<&str>,
     request: ReplayJob,
 ) -> Result<ActionResult, ApiError> {
-    let (ReplayJob { id, data_text, replaces, after_removal }, backend) = (request, &connection.backend);
+    let (ReplayJob { id, data_text, edited, replaces, after_removal }, backend) = (request, &connection.backend);
     // The plan remains available until changes are allowed and the payload is valid.
     if plan_id.is_some() {
         backend.check_write(Capability::Replay)?;
@@ -192,12 +208,16 @@ pub async fn apply(
             Err(error) => return failed_change(error.into()),
         },
     };
+    let plan = match edits(&plan.source, data_text, edited.as_deref()) {
+        Ok(edits) => plan.with_edits(edits),
+        Err(error) => return failed_change(error.into()),
+    };
     let plan = match replaces {
         Some(owner) => plan.replacing(owner),
         None => plan,
     };
     let queue = plan.source.queue().clone();
-    let report = match adds::replay(backend, plan.with_data(data_text)).await {
+    let report = match adds::replay(backend, plan).await {
         Ok(report) => report,
         Err(error) => return failed_change(error),
     };

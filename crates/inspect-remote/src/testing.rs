@@ -206,7 +206,7 @@ impl Writer for Fake {
         })
     }
 
-    async fn replay(&self, job: &Job, _: Option<&str>, _: bool) -> Result<AddResult, Error> {
+    async fn replay(&self, job: &Job, _: &onceover_backend::ReplayEdits) -> Result<AddResult, Error> {
         self.respond(|_| AddResult { decision: Decision::Created, job: format!("{}0", job.id) })
     }
 }

@@ -22,7 +22,7 @@ use onceover_broker::{BrokerHandle, DataLocation};
 use onceover_connect::ServerUrl;
 use onceover_explain::api::request::{
     ActivityRequest, AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, Envelope, JobSelection, QueueAction,
-    QueueQuery, QueueRef, Request,
+    QueueQuery, QueueRef, Request, ScheduleAct, ScheduleRef, ScheduleVerb,
 };
 use onceover_explain::api::result::Outcome;
 use onceover_explain::api::view::{Action, ApiError, ApiErrorCode, Changed, Overview, Reply, SettingChange};
@@ -342,6 +342,10 @@ impl Inspector {
             }
             QueueQuery::Queues => Reply::Queues(read_core(broker?, queues::view).await?),
             QueueQuery::Schedules(query) => Reply::Schedules(schedules::view(broker?, query).await?),
+            QueueQuery::RemoveFlowPreview { id } => Reply::ChangePreview(ui::flows::preview(self.rows()?, id).await?),
+            QueueQuery::RunSchedulePreview(schedule) => {
+                Reply::ChangePreview(schedules::preview_run(broker?, schedule).await?)
+            }
             QueueQuery::Flow { id } => Reply::Flow(jobs::flow::view(broker?, id).await?),
             QueueQuery::History(query) => {
                 Reply::History(Box::new(self.alerts.history(self.local_server()?, &self.health, query).await?))
@@ -360,6 +364,9 @@ impl Inspector {
             BrokerQuery::ExportAdds(request) => Reply::Export(adds::export::export(broker, &request).await?),
             BrokerQuery::Draft { seq } => Reply::Draft(Box::new(compose::draft(broker, seq).await?)),
             BrokerQuery::JobRecord { id } => Reply::Job(Box::new(jobs::removed::detail(broker, id).await?)),
+            BrokerQuery::ReplayFlowPreview { seq } => {
+                Reply::ChangePreview(adds::flow::preview(self.local_server()?, seq).await?)
+            }
             BrokerQuery::KeyAlerts => Reply::Attention(alert_groups::view(broker, &self.health).await?),
             BrokerQuery::WhatIf(query) => Reply::WhatIf(Box::new(whatif::view(broker, query).await?)),
             BrokerQuery::WhatIfScenario(query) => Reply::Scenario(Box::new(whatif::scenario(broker, query).await?)),
@@ -387,6 +394,11 @@ impl Inspector {
             QueueAction::PromoteJob { id } => ui::jobs::apply_one(rows, plan, Action::Promote, id).await,
             QueueAction::EditJobData { id, generation, data_mark, data_text } => {
                 jobs::actions::edit_data(broker, &id, generation, &data_mark, &data_text).await
+            }
+            QueueAction::ReturnJob { id } => jobs::actions::return_to_waiting(broker, id).await,
+            QueueAction::RemoveFlow { id } => ui::flows::remove(rows, plan, id).await,
+            QueueAction::RunSchedule(ScheduleRef { queue, name }) => {
+                schedules::act(broker, ScheduleAct { name, act: ScheduleVerb::Run, queue: Some(queue) }).await
             }
             QueueAction::PauseQueue { queue } => ui::queues::set_paused(rows, &queue, true).await,
             QueueAction::ResumeQueue { queue } => ui::queues::set_paused(rows, &queue, false).await,
@@ -419,7 +431,7 @@ impl Inspector {
             BrokerAction::SetKeyWindow(window) => ui::keys::set_ttl(self.rows()?, window).await,
             BrokerAction::ReplayAdd { seq } => adds::actions::replay_add(broker, seq).await,
             BrokerAction::FailJob { id } => single_job::fail(broker, plan, id).await,
-            BrokerAction::ReturnJob { id } => jobs::actions::return_to_waiting(broker, id).await,
+            BrokerAction::ReplayFlow { seq } => adds::flow::replay(self.local_server()?, seq).await,
             BrokerAction::DrainQueue(QueueRef { queue }) => {
                 ui::purge::apply(self.rows()?, Action::Drain, &queue, plan).await
             }

@@ -6,7 +6,7 @@ use crate::query::core_access::read_core;
 use onceover_actions::ui;
 use onceover_backend::QueueSystem::{self, BullMq, Bunqueue};
 use onceover_explain::api::request::{
-    BrokerAction, BrokerQuery, JobSelection, QueueQuery, ReplayJob, ScheduleAct, ScheduleVerb,
+    BrokerAction, BrokerQuery, JobSelection, QueueAction, QueueQuery, ReplayJob, ScheduleAct, ScheduleRef, ScheduleVerb,
 };
 use onceover_explain::api::result::{Outcome, add_not_found, not_found, refused};
 use onceover_explain::api::view::{Action, ActionResult, ApiError, ApiErrorCode, RefusalCode, Reply, SettingChange};
@@ -38,6 +38,10 @@ impl Inspector {
             BrokerAction::ActOnSchedule(ScheduleAct { name, act: ScheduleVerb::Delete, .. }) => {
                 connection().await?.delete_schedule(&queue, name).await
             }
+            BrokerAction::ActOnSchedule(ScheduleAct { name, act: ScheduleVerb::Run, .. }) => {
+                let schedule = ScheduleRef { queue: queue.clone(), name: name.clone() };
+                self.change_queues(QueueAction::RunSchedule(schedule), plan).await
+            }
             _ => return Ok(Some(refused(RefusalCode::NotPossible, bunqueue_only(feature, &queue)))),
         };
         server.invalidate();
@@ -59,22 +63,23 @@ impl Inspector {
                 "replays",
             ),
             BrokerAction::StartRun(run) => (Some(run.add.queue.clone()), "sending an add multiple times"),
-            BrokerAction::FailJob { id } | BrokerAction::ReturnJob { id } => {
+            BrokerAction::FailJob { id } => {
                 let is_bullmq = server.system_of_job(id).await? != Bunqueue;
                 let queue = split_qualified_id(id).filter(|_| is_bullmq).map(|(queue, _)| queue);
-                (queue, "failing a job or returning it to waiting")
+                (queue, "failing a job")
             }
             BrokerAction::ConfigureQueue(at) => (self.resolved(Some(&at.queue)).await?, "queue settings"),
             BrokerAction::UseRule(at) => (self.resolved(Some(&at.queue)).await?, "rules"),
             BrokerAction::ChangeLimits(at) => (self.resolved(Some(&at.queue)).await?, "changing limits"),
             BrokerAction::PauseGroup(at) => (self.resolved(Some(&at.queue)).await?, "groups"),
-            BrokerAction::ActOnSchedule(at) => (self.schedule_queue(at).await?, "running a schedule now"),
+            BrokerAction::ActOnSchedule(at) => (self.schedule_queue(at).await?, "this action"),
             BrokerAction::AddWebhook(new) => (self.resolved(new.queue.as_ref()).await?, "webhooks"),
             BrokerAction::ChangeSetting { change: SettingChange::MoveOut { queue, .. } } => {
                 (self.resolved(queue.as_ref()).await?, "moving to another server")
             }
             BrokerAction::StopRun { .. }
             | BrokerAction::ClearLog
+            | BrokerAction::ReplayFlow { .. }
             | BrokerAction::ActOnWebhook(_)
             | BrokerAction::UsePort { .. }
             | BrokerAction::RetryPort
@@ -129,13 +134,14 @@ impl Inspector {
         });
         let id = id.await?.ok_or_else(|| add_not_found(seq))?;
         let jobs = JobSelection::Ids { ids: vec![id.clone()] };
-        let query = QueueQuery::JobsPreview { action: Action::Replay, jobs, add: Some(seq), data_text: None };
+        let query =
+            QueueQuery::JobsPreview { action: Action::Replay, jobs, add: Some(seq), data_text: None, edited: None };
         let Reply::JobsPreview(preview) = self.query_part(system, query).await? else { return Err(unexpected_reply()) };
         if !preview.sample.is_empty() {
             let message = "This add cannot be replayed because only part of it was kept.";
             return Ok(refused(RefusalCode::PayloadNotKept, message.to_owned()));
         }
-        let request = ReplayJob { id, data_text: None, replaces: None, after_removal: None };
+        let request = ReplayJob { id, data_text: None, edited: None, replaces: None, after_removal: None };
         let result = self.replay_job(request, Some(&preview.plan)).await?;
         Ok(if result.job_id.is_some() { ActionResult { ok: true, code: None, ..result } } else { result })
     }

@@ -8,7 +8,7 @@ use crate::server::combine;
 use crate::server::merge::PerSource;
 use onceover_backend::QueueSystem::{self, Bunqueue};
 use onceover_explain::api::request::{
-    ConnectionRequest, JobSelection, KeyRef, KeySelection, QueueAction, QueueQuery, ReplayJob, Request,
+    ConnectionRequest, JobSelection, KeyRef, KeySelection, NewAdd, QueueAction, QueueQuery, ReplayJob, Request,
 };
 use onceover_explain::api::result::{Outcome, bad_request, refused};
 use onceover_explain::api::view::{
@@ -39,9 +39,12 @@ impl Inspector {
             | QueueAction::ResumeQueue { ref queue } => system_of(queue),
             QueueAction::CleanQueue(ref request) => system_of(&request.queue),
             QueueAction::SendAdd(ref add) => system_of(&add.queue),
+            QueueAction::RunSchedule(ref schedule) => system_of(&schedule.queue),
             QueueAction::RetryJob { ref id }
             | QueueAction::RemoveJob { ref id }
             | QueueAction::PromoteJob { ref id }
+            | QueueAction::ReturnJob { ref id }
+            | QueueAction::RemoveFlow { ref id }
             | QueueAction::EditJobData { ref id, .. } => self.local_server()?.system_of_job(id).await?,
             // The broker keeps the alerts of all queues.
             QueueAction::MuteAlert { .. } | QueueAction::MuteQueue { .. } => Bunqueue,
@@ -64,6 +67,9 @@ impl Inspector {
             QueueAction::SendAdd(ref add) => {
                 let origin = add.origin;
                 self.add_to_database(database, Request::QueueAction(action), plan, origin).await
+            }
+            QueueAction::RunSchedule(_) => {
+                self.add_to_database(database, Request::QueueAction(action), plan, None).await
             }
             _ => self.change_database(database, Request::QueueAction(action), plan).await,
         }
@@ -159,8 +165,15 @@ impl Inspector {
         action: Action,
         jobs: JobSelection,
         data_text: Option<String>,
+        edited: Option<Box<NewAdd>>,
     ) -> Result<Reply, ApiError> {
-        let query = |jobs| QueueQuery::JobsPreview { action, jobs, add: None, data_text: data_text.clone() };
+        let query = |jobs| QueueQuery::JobsPreview {
+            action,
+            jobs,
+            add: None,
+            data_text: data_text.clone(),
+            edited: edited.clone(),
+        };
         // These two are applied to the queue of a row, whose ID needs no resolving.
         let parts = self.split_jobs(jobs, !matches!(action, Action::Drain | Action::Obliterate)).await?;
         if let [(system, jobs)] = &parts[..] {

@@ -1,7 +1,9 @@
 //! Sends each query to the part of the local server that has its queue, or to all parts, and merges their responses.
 
 use crate::Inspector;
+use crate::adds;
 use crate::admin::queues;
+use crate::admin::schedules;
 use crate::jobs::removed;
 use crate::query::core_access::read_core;
 use crate::server::merge::{self, List, PerSource};
@@ -50,8 +52,8 @@ impl Inspector {
             QueueQuery::Why { queue: None, key } => return Box::pin(self.search_all(key)).await,
             QueueQuery::Why { queue: Some(queue), key } => return Box::pin(self.ask_namesakes(&queue, key)).await,
             QueueQuery::KeysPreview { keys } => return Box::pin(self.preview_keys(keys)).await,
-            QueueQuery::JobsPreview { action, jobs, add: None, data_text } => {
-                return Box::pin(self.preview_jobs(action, jobs, data_text)).await;
+            QueueQuery::JobsPreview { action, jobs, add: None, data_text, edited } => {
+                return Box::pin(self.preview_jobs(action, jobs, data_text, edited)).await;
             }
             QueueQuery::Add { seq } | QueueQuery::JobsPreview { add: Some(seq), .. } => {
                 server.system_of_add(seq).await?
@@ -62,10 +64,12 @@ impl Inspector {
             | QueueQuery::KeyScenario(KeyHistoryQuery { ref queue, .. })
             | QueueQuery::ReleasePreview { ref queue, .. } => system_of(queue),
             QueueQuery::CleanPreview(ref request) => system_of(&request.queue),
+            QueueQuery::RunSchedulePreview(ref schedule) => system_of(&schedule.queue),
             QueueQuery::DryRun(ref add) => system_of(&add.queue),
-            QueueQuery::Job { ref id } | QueueQuery::JobData { ref id, .. } | QueueQuery::Flow { ref id } => {
-                server.system_of_job(id).await?
-            }
+            QueueQuery::Job { ref id }
+            | QueueQuery::JobData { ref id, .. }
+            | QueueQuery::Flow { ref id }
+            | QueueQuery::RemoveFlowPreview { ref id } => server.system_of_job(id).await?,
             // The broker answers these for all queues.
             QueueQuery::Overview
             | QueueQuery::Alerts
@@ -240,6 +244,7 @@ fn complete(core: &CoreView<'_>, mut reply: Reply, revision: u64) -> Reply {
         Reply::Add(detail) => {
             let add = core.add_log.get(detail.row.seq).and_then(|entry| entry.scripted());
             (detail.revision, detail.row.replay_of) = (revision, add.and_then(|add| add.replay_of));
+            detail.can.extend(adds::flow::status(core.add_log, detail.row.seq));
         }
         Reply::Jobs(page) => {
             page.revision = revision;
@@ -247,7 +252,11 @@ fn complete(core: &CoreView<'_>, mut reply: Reply, revision: u64) -> Reply {
                 row.disconnected_at = disconnected_at(core, &row.id);
             }
         }
-        Reply::Job(detail) => detail.revision = revision,
+        Reply::Job(detail) => {
+            detail.revision = revision;
+            detail.can.extend(detail.add_seq.and_then(|seq| adds::flow::status(core.add_log, seq)));
+        }
+        Reply::Schedules(view) => schedules::add_last_runs(core.add_log, &mut view.rows),
         Reply::JobsPreview(preview) => preview.revision = revision,
         Reply::KeysPreview(preview) => preview.revision = revision,
         Reply::CleanPreview(preview) => preview.revision = revision,

@@ -13,7 +13,7 @@ mod text;
 pub use escape::escape;
 pub use stream::{can_prompt, finish, is_closed, is_interactive, is_stderr_interactive};
 pub use table::print_table;
-pub use text::{Style, Text};
+pub use text::{Style, Text, truncate, width};
 
 use serde::Serialize;
 use std::fs::File;

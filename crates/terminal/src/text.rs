@@ -105,6 +105,11 @@ fn head(text: &str, width: usize) -> &str {
     &text[..end]
 }
 
+/// Returns the columns that a text takes.
+pub fn width(text: &str) -> usize {
+    text.width()
+}
+
 /// Shortens a text to `width` columns by cutting off its end.
 pub fn truncate(text: &str, width: usize) -> String {
     match width {

@@ -122,6 +122,8 @@ pub struct AddsQuery {
     pub system: Systems,
     /// Only adds whose job has been removed.
     pub removed: bool,
+    /// Includes the command that would send each bunqueue add again.
+    pub request: bool,
     /// Only adds that created a job with this ID.
     pub job_id: Option<String>,
 }

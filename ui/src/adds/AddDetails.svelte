@@ -83,7 +83,13 @@
       {#if late}<div data-testid="adds.late"><b>{capitalized(late.label)}.</b> {late.text}</div>{/if}
       {#if add.since}<div class="t2" data-testid="adds.since"><Sentence text={add.since} /></div>{/if}
     </DrawerAnswer>
-    <DrawerActions testid="adds" actions={ADD_ACTIONS} prefer={['replay', 'showJob', 'showKey']} {row} can={add.can} />
+    <DrawerActions
+      testid="adds"
+      actions={ADD_ACTIONS}
+      prefer={['replay', 'replayFlow', 'showJob', 'showKey']}
+      {row}
+      can={add.can}
+    />
     <hr />
     {#if row.queue && (hasKey(row) || row.idKind === 'jobId')}
       <KeyHistory queue={row.queue} key={row.idText} jobId={row.idKind === 'jobId'} seq={row.seq} />

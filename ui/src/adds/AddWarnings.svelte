@@ -4,6 +4,8 @@
   import Diff from '../components/Diff.svelte';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
+  import { tryOnAdd } from '../composer/replay';
+  import TryIt from '../composer/TryIt.svelte';
   import { supports } from '../lib/capabilities';
   import { capitalized } from '../lib/format';
   import { isBullMq } from '../lib/queueId';
@@ -43,6 +45,9 @@
 {#if add.advice}
   <h3>What you can do</h3>
   <p class="t2" data-testid="adds.advice"><Sentence text={add.advice} /></p>
+  {#if add.trial && add.can.some(({ action, allowed }) => action === 'replay' && allowed)}
+    <p class="gap"><TryIt testid="adds.tryIt" run={() => tryOnAdd(add.row, add.trial)} /></p>
+  {/if}
 {/if}
 
 <style>

@@ -2,6 +2,7 @@
 import type { AddRow } from '../bindings/AddRow';
 import { showAddAsCode } from '../code/remoteAdd.svelte';
 import { replayAdd } from '../composer/replay';
+import { replayFlowAction } from '../jobs/flowActions';
 import { removedId } from '../jobs/removed';
 import { askAboutOpenKey } from '../keys/keyActions.svelte';
 import { copyAsCode, replayMany } from '../lib/actions';
@@ -58,8 +59,10 @@ export const ADD_ACTIONS: RowAction<AddRow>[] = [
       supports('duplicatePayloads') || dataPreview || chip === 'created' || chip === 'replaced'
         ? null
         : 'The payload of this add is not available.',
+    statuses: async ({ seq }) => (await ask({ type: 'add', seq })).can,
     run: replayAdd,
   },
+  replayFlowAction((row) => row.seq),
   {
     ...FROM_LOG,
     id: 'replayMany',

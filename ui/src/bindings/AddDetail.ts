@@ -4,6 +4,7 @@ import type { AddRow } from "./AddRow";
 import type { KeySnapshot } from "./KeySnapshot";
 import type { Named } from "./Named";
 import type { Text } from "./Text";
+import type { Trial } from "./Trial";
 
 export type AddDetail = { revision: number, now: number, row: AddRow, 
 /**
@@ -34,6 +35,10 @@ answered: string, can: Array<ActionStatus>,
  * Which options would have changed the decision, and at what cost.
  */
 advice?: string, 
+/**
+ * The change that `advice` proposes, if a replay can try it.
+ */
+trial?: Trial, 
 /**
  * Describes what has happened to the job and the key since the add.
  */

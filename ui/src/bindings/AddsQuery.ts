@@ -20,6 +20,10 @@ since: number | null,
  */
 grouped: boolean, 
 /**
+ * Without `grouped`, a filter or a chip, combines all ticks of a BullMQ or Bull schedule into the row of the newest.
+ */
+groupTicks?: boolean, 
+/**
  * Lists only the adds of this group.
  */
 within: number | null, };

@@ -4,7 +4,11 @@ import type { Support } from "./Support";
 /**
  * The capabilities that a backend declares, followed by those that no backend has yet. The local broker has all of them but `liveCapture`.
  */
-export type CapabilitiesView = { keys: Support, pastAdds: Support, liveAdds: Support, liveCapture: Support, addClient: Support, duplicatePayloads: Support, schedules: Support, release: Support, restore: Support, changeJobs: Support, removeCompleted: Support, replay: Support, 
+export type CapabilitiesView = { keys: Support, pastAdds: Support, liveAdds: Support, liveCapture: Support, addClient: Support, duplicatePayloads: Support, schedules: Support, release: Support, restore: Support, changeJobs: Support, removeCompleted: Support, 
+/**
+ * Moving an active job back to waiting.
+ */
+requeue: Support, removeFlow: Support, runSchedule: Support, replay: Support, 
 /**
  * Sending new adds from the composer.
  */
@@ -34,7 +38,7 @@ keyAlerts: Support,
  */
 queueDetails: Support, 
 /**
- * The number of runs of a schedule, and the result of the last one.
+ * The result of the last run of a schedule.
  */
 scheduleRuns: Support, 
 /**
@@ -58,11 +62,11 @@ loadRuns: Support,
  */
 keyTtl: Support, 
 /**
- * Failing a job, and moving an active one back to waiting.
+ * Failing a job.
  */
 failJobs: Support, 
 /**
- * Running and deleting schedules.
+ * Deleting schedules.
  */
 changeSchedules: Support, webhooks: Support, 
 /**

@@ -57,4 +57,8 @@ removed?: Removal,
 /**
  * When the connection that took an active BullMQ or Bull job closed.
  */
-disconnectedAt?: number, };
+disconnectedAt?: number, 
+/**
+ * The progress that an active job has reported, such as `42%`.
+ */
+progress?: string, };

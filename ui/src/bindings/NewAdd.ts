@@ -29,7 +29,11 @@ ttlMs: number | null, extend: boolean, replace: boolean,
 /**
  * Defers the add while the owner is active.
  */
-keepLastIfActive: boolean, delayMs: number | null, 
+keepLastIfActive: boolean, 
+/**
+ * Gives a delayed owner the delay of this add. Only BullMQ supports it.
+ */
+reschedule: boolean, delayMs: number | null, 
 /**
  * Higher priorities run first. Within a group, lower priorities run first.
  */

@@ -5,8 +5,9 @@ import type { CleanRequest } from "./CleanRequest";
 import type { JobSelection } from "./JobSelection";
 import type { KeyRef } from "./KeyRef";
 import type { NewAdd } from "./NewAdd";
+import type { ScheduleRef } from "./ScheduleRef";
 
 /**
  * A change on the local broker or a remote connection. Returns an `ActionResult`.
  */
-export type QueueAction = { "type": "releaseKey" } & KeyRef | { "type": "releaseKeys", keys: Array<KeyRef>, leaveOutActive: boolean, } | { "type": "restoreKeys", keys: Array<KeyRef>, } | { "type": "retryJob", id: string, } | { "type": "removeJob", id: string, } | { "type": "promoteJob", id: string, } | { "type": "bulkJobs", action: Action, jobs: JobSelection, } | { "type": "sendAdd" } & NewAdd | { "type": "editJobData", id: string, generation: number, dataMark: string, dataText: string, } | { "type": "pauseQueue", queue: string, } | { "type": "resumeQueue", queue: string, } | { "type": "cleanQueue" } & CleanRequest | { "type": "muteAlarm", cause: AlertCause, muted: boolean, } | { "type": "muteQueue", queue: string, muted: boolean, forMs?: number | null, };
+export type QueueAction = { "type": "releaseKey" } & KeyRef | { "type": "releaseKeys", keys: Array<KeyRef>, leaveOutActive: boolean, } | { "type": "restoreKeys", keys: Array<KeyRef>, } | { "type": "retryJob", id: string, } | { "type": "removeJob", id: string, } | { "type": "promoteJob", id: string, } | { "type": "returnJob", id: string, } | { "type": "removeFlow", id: string, } | { "type": "runSchedule" } & ScheduleRef | { "type": "bulkJobs", action: Action, jobs: JobSelection, } | { "type": "sendAdd" } & NewAdd | { "type": "editJobData", id: string, generation: number, dataMark: string, dataText: string, } | { "type": "pauseQueue", queue: string, } | { "type": "resumeQueue", queue: string, } | { "type": "cleanQueue" } & CleanRequest | { "type": "muteAlarm", cause: AlertCause, muted: boolean, } | { "type": "muteQueue", queue: string, muted: boolean, forMs?: number | null, };

@@ -11,6 +11,7 @@ import type { KeyHistoryQuery } from "./KeyHistoryQuery";
 import type { KeySelection } from "./KeySelection";
 import type { KeysQuery } from "./KeysQuery";
 import type { NewAdd } from "./NewAdd";
+import type { ScheduleRef } from "./ScheduleRef";
 import type { SchedulesQuery } from "./SchedulesQuery";
 
 /**
@@ -24,4 +25,8 @@ add?: number,
 /**
  * For `replay` on a connection, the edited payload, from which a rule derives the key.
  */
-dataText?: string, } | { "type": "flow", id: string, } | { "type": "history" } & HistoryQuery | { "type": "hotspots" } & HotspotsQuery | { "type": "alerts" } | { "type": "queues" } | { "type": "schedules" } & SchedulesQuery | { "type": "readAdd", text: string, origin: number | null, } | { "type": "dryRun" } & NewAdd | { "type": "cleanPreview" } & CleanRequest;
+dataText?: string, 
+/**
+ * For `replay` on a connection, the edited name and options.
+ */
+edited?: NewAdd, } | { "type": "removeFlowPreview", id: string, } | { "type": "runSchedulePreview" } & ScheduleRef | { "type": "flow", id: string, } | { "type": "history" } & HistoryQuery | { "type": "hotspots" } & HotspotsQuery | { "type": "alerts" } | { "type": "queues" } | { "type": "schedules" } & SchedulesQuery | { "type": "readAdd", text: string, origin: number | null, } | { "type": "dryRun" } & NewAdd | { "type": "cleanPreview" } & CleanRequest;

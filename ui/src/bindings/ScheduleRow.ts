@@ -22,11 +22,15 @@ ownZone: boolean,
  */
 nextRun: number, executions: number, 
 /**
+ * Whether `executions` is a placeholder, because the server does not show it.
+ */
+executionsUnknown?: boolean, 
+/**
  * The maximum number of runs.
  */
 limit: number | null, finished: boolean, 
 /**
- * When the schedule was last due.
+ * When the schedule was last due, or for BullMQ and Bull when its last run started.
  */
 lastAt: number | null, 
 /**

@@ -3,7 +3,7 @@ import type { SchedulesSort } from "./SchedulesSort";
 
 export type SchedulesQuery = { 
 /**
- * A case-insensitive substring of the schedule's name or queue.
+ * A case-insensitive substring of the schedule's name, job name or queue.
  */
 filter: string, sort: SchedulesSort, 
 /**

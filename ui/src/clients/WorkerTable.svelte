@@ -15,16 +15,24 @@
   let { processes, ready, open, onopen }: TableProps = $props();
 
   const queuesOf = (worker: ClientWorker): string => worker.queues.map((id) => queueText(id)).join(', ');
+  /** BullMQ and Bull workers report none of these, so each column appears only with a value. */
+  function counter(
+    id: 'concurrency' | 'active' | 'processed' | 'failed',
+    label: string,
+    width: number,
+  ): Column<ClientWorker> {
+    return { id, label, width, align: 'right', sparse: true, fit: (row) => (row[id] === null ? 0 : 1) };
+  }
   const COLUMNS: Column<ClientWorker>[] = [
     { id: 'name', label: 'Worker', width: 110, grow: 1, max: 240, fit: (row) => textWidth(row.name) },
     { id: 'queues', label: 'Queues', width: 110, grow: 1, max: 240, fit: (row) => textWidth(queuesOf(row)) },
     { id: 'client', label: 'Client', width: 100, grow: 0.5, drop: 3, fit: (row) => textWidth(row.client) },
     { id: 'host', label: 'Host', width: 90, grow: 0.5, drop: 4, sparse: true, fit: (row) => textWidth(row.host) },
     { id: 'seen', label: 'Last seen', width: 100, drop: 2 },
-    { id: 'concurrency', label: 'Concurrency', width: 104, align: 'right' },
-    { id: 'active', label: 'Active jobs', width: 92, align: 'right' },
-    { id: 'processed', label: 'Completed', width: 92, align: 'right', drop: 1 },
-    { id: 'failed', label: 'Failed', width: 72, align: 'right', drop: 1 },
+    counter('concurrency', 'Concurrency', 104),
+    counter('active', 'Active jobs', 92),
+    { ...counter('processed', 'Completed', 92), drop: 1 },
+    { ...counter('failed', 'Failed', 72), drop: 1 },
   ];
 
   const workers = $derived(workersOf(processes));

@@ -57,6 +57,7 @@ function wireOptions(add: NewAdd): Options {
     extend: some(add.extend),
     replace: some(add.replace),
     keepLastIfActive: some(add.keepLastIfActive),
+    reschedule: some(add.reschedule),
   };
   return {
     jobId: some(add.jobId),

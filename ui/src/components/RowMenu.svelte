@@ -2,6 +2,8 @@
   the row is part of it. Shift F10 in the table opens it, too. -->
 <script lang="ts" generics="Row">
   import { DropdownMenu } from 'bits-ui';
+  import { untrack } from 'svelte';
+  import type { ActionStatus } from '../bindings/ActionStatus';
   import { bulkLabel, forMany, type RowAction } from '../lib/rowActions.svelte';
   import type { Selection } from '../lib/selection.svelte';
   import ActionItems from './ActionItems.svelte';
@@ -23,9 +25,30 @@
     at !== null && selection !== undefined && selection.has(selection.keyOf(at.row)) && selection.isMany(total),
   );
   const anchor = $derived(at && { getBoundingClientRect: () => new DOMRect(at.x, at.y, 0, 0) });
+
+  /** The menu waits this long for the row's statuses. If they came later, its items would move under the pointer. */
+  const STATUS_WAIT_MS = 700;
+  let loaded = $state.raw<{ at: Props['at']; can: ActionStatus[] | undefined } | null>(null);
+
+  $effect(() => {
+    const opened = at;
+    const load = untrack(() => !many && actions.find((action) => action.statuses)?.statuses);
+    if (!opened || !load) return void (loaded = { at: opened, can: undefined });
+    let isWaiting = true;
+    const finish = (can?: ActionStatus[]) => {
+      if (isWaiting) loaded = { at: opened, can };
+      isWaiting = false;
+    };
+    const timer = setTimeout(finish, STATUS_WAIT_MS);
+    untrack(() => load(opened.row)).then(finish, () => finish());
+    return () => {
+      isWaiting = false;
+      clearTimeout(timer);
+    };
+  });
 </script>
 
-{#if at}
+{#if at && loaded?.at === at}
   {@const row = at.row}
   <DropdownMenu.Root open onOpenChange={(now) => !now && onclose()}>
     <DropdownMenu.Portal>
@@ -50,7 +73,7 @@
             </DropdownMenu.Item>
           {:else}<div class="menu-note t2">No bulk actions available.</div>{/each}
         {:else}
-          <ActionItems testid="{testid}.menu" {actions} {row} />
+          <ActionItems testid="{testid}.menu" {actions} {row} can={loaded.can} />
         {/if}
       </DropdownMenu.Content>
     </DropdownMenu.Portal>

@@ -25,10 +25,9 @@
   import JobForm from './JobForm.svelte';
   import JsonTab from './JsonTab.svelte';
   import Prediction from './Prediction.svelte';
-  import { editedPayload } from './replay';
+  import { editedOptions, editedPayload } from './replay';
   import RunPill from './RunPill.svelte';
   import SeriesFields from './SeriesFields.svelte';
-  import StoredForm from './StoredForm.svelte';
 
   const TABS: Choice<ComposerTab>[] = [
     { value: 'form', label: 'Form' },
@@ -39,7 +38,7 @@
   const CONFIRM_ABOVE = 100;
   /** Fits the form and the longest prediction. A fixed height keeps the buttons in place when the prediction arrives. */
   const HEIGHT_PX = 740;
-  const STORED_HEIGHT_PX = 540;
+  const STORED_HEIGHT_PX = 660;
 
   const target = currentTarget();
   let isConfirming = $state(false);
@@ -134,6 +133,7 @@
             type: 'replayJob',
             id: stored.id,
             dataText: editedPayload(stored) ?? null,
+            edited: editedOptions(stored),
             plan: stored.preview.plan,
             replaces,
             afterRemoval,
@@ -174,7 +174,7 @@
   testid="composer"
   width={isReplay ? 700 : 620}
   height={stored ? STORED_HEIGHT_PX : canSend ? HEIGHT_PX : undefined}
-  hasEdits={isReplay && composer.draft.dataText !== composer.originalText}
+  hasEdits={isReplay && (composer.draft.dataText !== composer.originalText || !!(stored && editedOptions(stored)))}
   {focus}
 >
   <div class="views" hidden={!!stored}>
@@ -189,8 +189,7 @@
   </div>
   <div class="vstack fields" tabindex="-1" bind:this={body}>
     {#key composer.edition}
-      {#if stored}<StoredForm {stored} />
-      {:else if composer.tab === 'form'}<JobForm />
+      {#if composer.tab === 'form'}<JobForm />
       {:else if composer.tab === 'json'}<JsonTab />
       {:else}<CodeTab />{/if}
     {/key}

@@ -1,16 +1,18 @@
-<!-- @component The fields of an add, limited to the options that the server accepts. -->
+<!-- @component The fields of an add or a replay, limited to the options that the server accepts. -->
 <script lang="ts">
   import { untrack } from 'svelte';
   import JsonEditor from '../components/JsonEditor.svelte';
   import type { Choice } from '../controls/choice';
   import Select from '../controls/Select.svelte';
   import { composer } from '../lib/composer.svelte';
-  import { bytes } from '../lib/format';
+  import { bytes, visible } from '../lib/format';
+  import { queueLabel } from '../lib/queueId';
+  import { plainId } from '../lib/route.svelte';
   import { connectedSystem } from '../lib/system';
   import CheckField from './CheckField.svelte';
   import DurationField from './DurationField.svelte';
   import Field from './Field.svelte';
-  import { formatJson } from './formatJson';
+  import { formatJson, payloadError } from './formatJson';
   import LoadPayload from './LoadPayload.svelte';
   import MoreOptions from './MoreOptions.svelte';
   import { accepts, optionsSetIn, type AddOption } from './options';
@@ -24,7 +26,9 @@
     { value: 'extendReplace', label: 'Extend + replace', extend: true, replace: true },
   ];
 
-  const add = $derived(composer.draft);
+  const { draft: add, stored } = $derived(composer);
+  /** The job that supplies a stored replay's options, if the server did not record the add's own. */
+  const source = $derived(stored?.preview.sample[0]);
   // An unsupported option that came with the draft stays visible, so that it can be removed.
   const preset = untrack(() => optionsSetIn(add));
   const shows = (option: AddOption): boolean =>
@@ -45,6 +49,14 @@
     Object.assign(add, { extend, replace });
   }
 
+  /** The prediction of a stored replay does not parse its payload. */
+  function setPayload(text: string): void {
+    add.dataText = text;
+    const error = stored && text !== stored.text && payloadError(text);
+    if (error) composer.problems.data = error;
+    else delete composer.problems.data;
+  }
+
   /** The key that was typed before the hash took its place. */
   let typedKey: string | null = null;
 
@@ -56,7 +68,8 @@
 </script>
 
 <div class="row">
-  <QueueField />
+  {#if stored}<TextField label="Queue" name="queue" value={queueLabel(add.queue)} disabled onchange={() => {}} />
+  {:else}<QueueField />{/if}
   <TextField
     label="Job name"
     name="name"
@@ -96,12 +109,7 @@
     </p>
   {:else}
     <div class="editor">
-      <JsonEditor
-        bind:value={() => add.dataText ?? '', (text) => (add.dataText = text)}
-        label="Payload"
-        testid="composer.data"
-        fills
-      />
+      <JsonEditor bind:value={() => add.dataText ?? '', setPayload} label="Payload" testid="composer.data" fills />
     </div>
   {/if}
 </Field>
@@ -139,7 +147,7 @@
         />
       {/if}
     </div>
-    {#if shows('dedupHash') || shows('keepLastIfActive')}
+    {#if shows('dedupHash') || shows('keepLastIfActive') || shows('reschedule')}
       <div class="checks">
         {#if shows('dedupHash')}
           <CheckField
@@ -158,12 +166,34 @@
             onchange={(on) => (add.keepLastIfActive = on)}
           />
         {/if}
+        {#if shows('reschedule')}
+          <CheckField
+            label="If a job with this key is delayed, give it this delay"
+            name="reschedule"
+            hint="reschedule: the existing job keeps its ID and payload"
+            checked={add.reschedule}
+            onchange={(on) => (add.reschedule = on)}
+          />
+        {/if}
       </div>
     {/if}
   </div>
 {/if}
 
-<MoreOptions {shows} {preset} />
+{#if stored}
+  <div class="row delay">
+    <DurationField
+      label="Delay"
+      name="delay"
+      value={add.delayMs}
+      placeholder="none"
+      onchange={(ms) => (add.delayMs = ms)}
+    />
+    <p class="t2" data-testid="composer.source">
+      All other options are those of {#if source}job <code>{visible(plainId(source.id))}</code>{:else}the original add{/if}.
+    </p>
+  </div>
+{:else}<MoreOptions {shows} {preset} />{/if}
 
 <style>
   .row {
@@ -171,6 +201,13 @@
     grid-auto-columns: minmax(0, 1fr);
     grid-auto-flow: column;
     gap: var(--s2);
+  }
+  .delay {
+    grid-template-columns: 1fr 2fr;
+    align-items: end;
+  }
+  .delay p {
+    padding-bottom: 6px;
   }
   .editor {
     display: flex;

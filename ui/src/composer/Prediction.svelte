@@ -9,7 +9,7 @@
   import { ask, live } from '../lib/live.svelte';
   import { route } from '../lib/route.svelte';
   import { CHIPS } from '../lib/words';
-  import { editedPayload, predictionOf, previewReplay } from './replay';
+  import { editedOptions, editedPayload, predictionOf, previewReplay } from './replay';
 
   const HEADLINES: Record<Chip, string> = {
     created: 'This add will create a job.',
@@ -62,7 +62,8 @@
     const changesBefore = changes;
     const startedAt = performance.now();
     try {
-      const result = await ask({ type: 'dryRun', ...$state.snapshot(composer.draft) });
+      const add = $state.snapshot(composer.draft);
+      const result = await (composer.stored ? refresh(add, true) : ask({ type: 'dryRun', ...add }));
       if (edition === composer.edition) composer.dry = result;
       error = '';
     } catch (reason) {
@@ -70,15 +71,29 @@
     }
     isBusy = false;
     isStale = changes !== changesBefore;
-    schedule(isStale ? DEBOUNCE_MS : Math.max(REFRESH_MS, (performance.now() - startedAt) * PAUSE_FACTOR));
+    if (composer.stored) {
+      // A new plan counts as a change, but needs no further one.
+      isStale = !error && needsPlan();
+      if (isStale || (error && changes !== changesBefore)) schedule(DEBOUNCE_MS);
+    } else schedule(isStale ? DEBOUNCE_MS : Math.max(REFRESH_MS, (performance.now() - startedAt) * PAUSE_FACTOR));
+  }
+
+  function needsPlan(): boolean {
+    const { stored } = composer;
+    return !!stored && JSON.stringify(editedOptions(stored)) !== stored.previewed;
   }
 
   /** Predicts again now. With `replan`, a stored replay also gets a new plan, because a plan can be sent only once. */
   export async function refresh(add: NewAdd, replan = false): Promise<Predicted | null> {
     const { stored } = composer;
-    const found = await (stored ? previewReplay(stored, editedPayload(stored)) : ask({ type: 'dryRun', ...add }));
-    if (!isMounted) return null;
-    if (stored && replan && 'plan' in found) composer.stored = { ...stored, preview: found };
+    const edited = stored ? editedOptions(stored) : undefined;
+    const { edition } = composer;
+    const found = await (stored
+      ? previewReplay(stored, editedPayload(stored), edited)
+      : ask({ type: 'dryRun', ...add }));
+    if (!isMounted || edition !== composer.edition) return null;
+    if (stored && replan && 'plan' in found)
+      composer.stored = { ...stored, preview: found, previewed: JSON.stringify(edited) };
     return (composer.dry = 'plan' in found ? predictionOf(found) : found);
   }
 
@@ -104,10 +119,11 @@
     void [composer.edition, ...Object.values(composer.draft)];
     changes += 1;
     wasWithheld = false;
-    // Each preview of a stored replay reads its payload and keeps a plan, so the next one waits for the confirmation.
-    const isPolled = !composer.stored;
-    isStale = isPolled;
-    if (isPolled) schedule(DEBOUNCE_MS);
+    // Each preview of a stored replay reads its payload and keeps a plan, so only edited options get a new one.
+    const isDue = !composer.stored || needsPlan();
+    isStale = isDue;
+    if (isDue) schedule(DEBOUNCE_MS);
+    else error = '';
   });
   $effect(() => () => {
     isMounted = false;

@@ -5,11 +5,13 @@
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Ident from '../components/Ident.svelte';
   import Sentence from '../components/Sentence.svelte';
+  import { offerDiscarded } from '../composer/replay';
   import type { Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
   import { middle, plural, shortId, visible } from '../lib/format';
   import { queueText } from '../lib/libraries.svelte';
   import { ask } from '../lib/live.svelte';
+  import { isBullMq } from '../lib/queueId';
   import { plainId, route } from '../lib/route.svelte';
   import { JOB_CHANGES, jobChange, type PendingJobChange } from './jobChanges';
 
@@ -27,14 +29,14 @@
   const preview = new Detail<Preview>();
   const shown = $derived(preview.value);
   const refusal = $derived(preview.gone ? 'This job no longer exists.' : preview.error);
-  const warning = $derived(shown && warn?.(shown.job));
+  const warning = $derived(shown && !(action === 'return' && shown.note) && warn?.(shown.job));
 
   async function fetchPreview(): Promise<Preview> {
     const { row, can } = await ask({ type: 'job', id });
     const status = can.find((one) => one.action === action);
     if (status?.allowed === false) throw new Error(status.reason ?? 'This action is not available right now.');
-    // This change has no plan. The broker refuses it unless the job's worker is still disconnected.
-    if (action === 'return') return { job: row };
+    // For bunqueue, this change has no plan. The broker refuses it unless the job's worker is still disconnected.
+    if (action === 'return' && !route.place.at && !isBullMq(row.queue)) return { job: row };
     const { sample, plan, note } = await ask({ type: 'jobsPreview', action, jobs: { by: 'ids', ids: [id] } });
     return { job: sample[0] ?? row, plan, note };
   }
@@ -43,6 +45,7 @@
     const result = await send({ type: `${action}Job`, id, plan: shown?.plan }, replay && 'ok');
     // The replay dialog shows any error that follows.
     if (result?.ok) await replay?.(send).finally(close);
+    if (result?.ok && !replay && action === 'remove') void offerDiscarded({ by: 'job', id });
   }
 
   const refresh = () => preview.load(fetchPreview, false);

@@ -51,6 +51,7 @@
   ]);
   const tab = $derived(tabs.find(({ value }) => value === route.place.params.tab)?.value ?? 'Overview');
   const shownId = $derived(plainId(job?.row.id ?? id));
+  const name = $derived(['default', '__default__'].includes(job?.row.name ?? '') ? '' : visible(job?.row.name ?? ''));
   const blocker = $derived(job?.blocker);
   const RETRY_CHILD: RowAction<JobRow> = {
     ...jobChangeAction('retryChild', (_, change) => blocker?.id && previewJobChange(change, blocker.id)),
@@ -127,9 +128,11 @@
 <Drawer label="Job {visible(shownId)}" testid="jobs" gone={detail.gone} {onclose}>
   {#snippet title()}
     <div class="pair">
+      {#if name}<span class="subject cut name" title={name} data-testid="jobs.name">{name}</span>{/if}
       <span
-        >Job <span class="subject" class:long={shownId.length > 30} data-testid="jobs.id"
-          ><Ident text={shownId} max={72} strong /></span
+        >{name ? 'job' : 'Job'}
+        <span class="subject" class:long={!name && shownId.length > 30} data-testid="jobs.id"
+          ><Ident text={shownId} max={name ? 20 : 72} strong /></span
         ></span
       >
       <CopyButton text={shownId} what="the job ID" />
@@ -164,7 +167,7 @@
         <DrawerActions
           testid="jobs"
           actions={[RETRY_CHILD, ...JOB_ACTIONS]}
-          prefer={isEditing ? [] : ['retryChild', 'retry', 'promote', 'return', 'edit', 'replay']}
+          prefer={isEditing ? [] : ['retryChild', 'retry', 'promote', 'return', 'edit', 'replay', 'replayFlow']}
           {row}
           can={job.can}
         />
@@ -218,6 +221,10 @@
 <style>
   .subject {
     color: var(--text);
+  }
+  .name {
+    flex: 0 1 auto;
+    min-width: 40px;
   }
   /* Fits a UUID on one line. */
   .long :global(code) {

@@ -7,14 +7,16 @@ import { showJobAsCode } from '../code/remoteAdd.svelte';
 import { replayAdd, replayJob } from '../composer/replay';
 import { said } from '../lib/actions';
 import { listFilter } from '../lib/listFilter';
-import { live } from '../lib/live.svelte';
+import { ask, live } from '../lib/live.svelte';
 import { isBullMq } from '../lib/queueId';
 import { connectionState, exactlyOf, go, joinKey, plainId, route, setParams } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { connectedSystem } from '../lib/system';
 import { toasts } from '../lib/toasts.svelte';
 import { STATES, stateVerb } from '../lib/words';
+import { removeFlowAction, replayFlowAction } from './flowActions';
 import { jobChangeAction, previewJobChange, type JobChangeId } from './jobChanges';
+import { jobKey, readJob } from './removed';
 
 /** The job whose drawer shows the payload editor. */
 export const editing = connectionState<{ id: string | null }>({ id: null });
@@ -81,12 +83,13 @@ function many(action: Action, label: (count: string) => string): NonNullable<Row
 }
 
 /** The actions that need only a job's record in the add log. */
-const ON_REMOVED = ['replay', 'adds'];
+const ON_REMOVED = ['replay', 'replayFlow', 'adds'];
 
 const ACTIONS: RowAction<JobRow>[] = [
   {
     ...jobChangeAction('retry', preview),
     key: 'R',
+    statuses: async (row) => (await readJob(jobKey(row))).can,
     blocked: only(['failed', 'completed'], 'failed and completed jobs can be retried'),
     bulk: many('retry', (n) => `Retry ${n}…`),
   },
@@ -122,6 +125,7 @@ const ACTIONS: RowAction<JobRow>[] = [
     needs: 'replay',
     run: (row) => (row.removed ? replayAdd({ seq: row.removed.seq, queue: row.queue }) : void said(replayJob(row))),
   },
+  replayFlowAction(async (row) => row.removed?.seq ?? (await ask({ type: 'job', id: row.id })).addSeq),
   {
     id: 'code',
     label: 'Copy as code…',
@@ -159,6 +163,7 @@ const ACTIONS: RowAction<JobRow>[] = [
       row.state === 'active' && !live.overview?.place && !isBullMq(row.queue) ? 'Cannot remove an active job.' : null,
     bulk: many('remove', (n) => `Remove ${n}…`),
   },
+  removeFlowAction((row) => row.id),
 ];
 
 export const JOB_ACTIONS: RowAction<JobRow>[] = ACTIONS.map((action) =>

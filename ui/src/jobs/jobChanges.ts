@@ -37,12 +37,12 @@ export const JOB_CHANGES: Record<JobChangeId, JobChange> = {
     effect: () => 'The job skips its remaining delay and runs as soon as a worker is available.',
   },
   return: {
-    label: 'Return to waiting…',
+    label: 'Requeue job…',
     icon: 'return',
     can: 'return',
-    needs: 'failJobs',
-    title: (id) => `Return job ${id} to waiting?`,
-    effect: () => 'The next available worker starts the job again.',
+    needs: 'requeue',
+    title: (id) => `Requeue job ${id}?`,
+    effect: () => 'The job returns to waiting, and the next available worker starts it again.',
     warning: () => 'Any work that the disconnected worker has already done will run twice.',
   },
   fail: {

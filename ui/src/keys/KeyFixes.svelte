@@ -5,11 +5,16 @@
   import type { Fix } from '../bindings/Fix';
   import type { KeyDetail } from '../bindings/KeyDetail';
   import type { KeyRow } from '../bindings/KeyRow';
+  import type { Trial } from '../bindings/Trial';
   import CopyButton from '../components/CopyButton.svelte';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
+  import { replayJob, tryOnAdd } from '../composer/replay';
+  import TryIt from '../composer/TryIt.svelte';
   import Highlighted from '../controls/Highlighted.svelte';
   import { jobChangeAction, previewJobChange } from '../jobs/jobChanges';
+  import { said } from '../lib/actions';
+  import { supports } from '../lib/capabilities';
   import { live } from '../lib/live.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
   import { RELEASE } from './keyActions.svelte';
@@ -35,6 +40,17 @@
   const ORDER = ['retry-child', 'release', 'retry', 'remove'];
   const rank = ({ safe, action }: Fix) => (safe ? 0 : ORDER.length) + ORDER.indexOf(action);
   const fixes = $derived([...diagnosis.fixes].sort((first, second) => rank(first) - rank(second)));
+
+  const lastAdd = $derived(supports('addLog') ? detail.lastAdds[0] : undefined);
+  // A flow's parent cannot be replayed on its own.
+  const canTry = $derived(
+    detail.row.ownerState !== 'waiting-children' && (!!lastAdd || detail.row.ownerState !== 'gone'),
+  );
+
+  function tryChange(trial?: Trial): void {
+    if (lastAdd) tryOnAdd(lastAdd, trial);
+    else void said(replayJob({ id: detail.row.ownerId, queue: detail.row.queue }, trial));
+  }
 
   function refusalOf({ action }: Fix): string | null {
     if (action === 'release') return detail.release.allowed ? null : detail.release.reason;
@@ -78,6 +94,7 @@
         <p class="t2"><Sentence text={change.text} /></p>
         <div class="card hstack change">
           <span class="mono grow"><Highlighted text={change.code} language="typescript" /></span>
+          {#if change.trial && canTry}<TryIt testid="keys.tryIt" run={() => tryChange(change.trial)} />{/if}
           <CopyButton text={change.code} what="the change" />
         </div>
       </div>

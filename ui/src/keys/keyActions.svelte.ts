@@ -17,6 +17,7 @@ import { ask } from '../lib/live.svelte';
 import { connectionState, go, route } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import type { Selection } from '../lib/selection.svelte';
+import { connectedSystem } from '../lib/system';
 import { toasts } from '../lib/toasts.svelte';
 import { STATES } from '../lib/words';
 import { rowId } from './why';
@@ -103,6 +104,9 @@ async function removeMany(selection: Selection<KeyRow>) {
   }
 }
 
+const statuses = async (row: KeyRow) =>
+  (await ask({ type: 'key', queue: row.queue, key: row.key, jobId: isJobId(row) })).can;
+
 export const RELEASE: RowAction<KeyRow> = {
   id: 'release',
   label: 'Release key…',
@@ -139,7 +143,9 @@ const COMMON: RowAction<KeyRow>[] = [
   },
   {
     ...ownerAction('return'),
-    hidden: (row) => row.ownerState !== 'active',
+    // The job's own drawer knows more about a BullMQ or Bull worker.
+    hidden: (row) =>
+      row.ownerState !== 'active' || (connectedSystem(row.queue) === 'bullmq' && !has(row, 'worker_gone')),
     blocked: (row) => (isJobId(row) || has(row, 'worker_gone') ? null : 'The worker is still connected.'),
   },
   {
@@ -155,6 +161,7 @@ const COMMON: RowAction<KeyRow>[] = [
     key: 'R',
     changes: true,
     can: 'replay',
+    statuses,
     hidden: () => !supports('addLog'),
     run: (row) => void replayLast(row),
   },

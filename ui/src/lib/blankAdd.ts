@@ -14,6 +14,7 @@ export function blankAdd(): NewAdd {
     extend: false,
     replace: false,
     keepLastIfActive: false,
+    reschedule: false,
     delayMs: null,
     priority: null,
     attempts: null,

@@ -42,7 +42,7 @@ const UNIVERSAL_SCREENS: Screen[] = ['keys', 'history', 'playground', 'settings'
 const NOT_CONNECTED = 'The server has not responded yet.';
 
 /** What the local broker offers only for bunqueue queues. */
-const BUNQUEUE_ONLY: Capability[] = ['rules', 'limits', 'queueSettings', 'loadRuns', 'failJobs', 'scheduleRuns'];
+const BUNQUEUE_ONLY: Capability[] = ['rules', 'limits', 'queueSettings', 'loadRuns', 'failJobs'];
 
 /** Returns whether the current connection has a capability, for `queue` if given. A remote one has none until its overview arrives. */
 export function supports(capability: Capability, queue = ''): boolean {

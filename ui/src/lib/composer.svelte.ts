@@ -6,6 +6,7 @@ import type { DryRun } from '../bindings/DryRun';
 import type { JobsPreview } from '../bindings/JobsPreview';
 import type { NewAdd } from '../bindings/NewAdd';
 import type { RunProgress } from '../bindings/RunProgress';
+import type { Trial } from '../bindings/Trial';
 import { blankAdd } from './blankAdd';
 import { ask } from './live.svelte';
 import { toasts } from './toasts.svelte';
@@ -16,7 +17,7 @@ export { blankAdd };
 export type ComposerTab = 'form' | 'json' | 'code';
 export type Predicted = Pick<DryRun, 'chip' | 'why' | 'reason'> & Partial<DryRun>;
 
-/** A replay whose name and options the server keeps. */
+/** A replay whose options the server keeps, including those that the form does not have. */
 export interface StoredReplay {
   /** The job that the add created or returned. */
   id: string;
@@ -24,8 +25,10 @@ export interface StoredReplay {
   add?: AddRow;
   /** The original payload. */
   text: string;
-  /** The plan to confirm, with its warning. Later predictions do not replace it. */
+  /** The plan to confirm, with its warning. Only edited options or a refusal replace it. */
   preview: JobsPreview;
+  /** The edited options that the plan is for, as JSON. */
+  previewed?: string | undefined;
 }
 
 /** Payloads up to this size are written into the form at once; larger ones when somebody wants to edit them. Bytes. */
@@ -163,13 +166,27 @@ export function openComposer(draft?: Partial<NewAdd>, origin: number | null = nu
   composer.open = true;
 }
 
+/** Returns the add with the options that some advice proposes. */
+export function withTrial(add: NewAdd, trial?: Trial): NewAdd {
+  if (!trial) return add;
+  const { prefersKey, ttlMs = add.ttlMs, ...options } = trial;
+  const identity = prefersKey && !add.dedupHash ? { jobId: null, dedupId: add.dedupId ?? add.jobId } : {};
+  return { ...add, ...identity, ...options, ttlMs: ttlMs || null };
+}
+
 /** Opens the composer with a logged add. */
 export async function openLogged(
   seq: number,
-  { tab = 'form', times = 1, ready = false }: { tab?: ComposerTab; times?: number; ready?: boolean } = {},
+  {
+    tab = 'form',
+    times = 1,
+    ready = false,
+    trial,
+  }: { tab?: ComposerTab; times?: number; ready?: boolean; trial?: Trial | undefined } = {},
 ): Promise<void> {
   const target = currentTarget();
   const view = await ask({ type: 'draft', seq });
+  view.add = withTrial(view.add, trial);
   // The dialog opens with its prediction, so that a quick Enter cannot send a replay without one. The dialog reports any error.
   const dry = await ask({ type: 'dryRun', ...view.add }).catch(() => null);
   if (target !== currentTarget()) return;

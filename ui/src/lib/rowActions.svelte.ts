@@ -21,6 +21,10 @@ export interface RowAction<Row> {
   changes?: boolean;
   /** Its name in what the broker says is possible. */
   can?: Action;
+  /** Whether the action is offered only if the broker lists `can` for the row. */
+  onlyIfListed?: boolean;
+  /** Asks the broker what is possible for a row. A menu waits for the first action that has this. */
+  statuses?: (row: Row) => Promise<ActionStatus[]>;
   /** The capability that the connection and the row's queue must have. */
   needs?: Capability;
   /** Menus draw a separator between actions of different groups. */
@@ -52,13 +56,14 @@ export function exists<Row>(action: RowAction<Row>, row?: Row): boolean {
 }
 
 /** The actions that exist for a row in this window. */
-export function forRow<Row>(actions: RowAction<Row>[], row: Row): RowAction<Row>[] {
-  return actions.filter((action) => action.run && exists(action, row) && !action.hidden?.(row));
+export function forRow<Row>(actions: RowAction<Row>[], row: Row, can?: ActionStatus[]): RowAction<Row>[] {
+  const isListed = (action: RowAction<Row>) => !action.onlyIfListed || can?.some((one) => one.action === action.can);
+  return actions.filter((action) => action.run && isListed(action) && exists(action, row) && !action.hidden?.(row));
 }
 
 /** Returns the actions that can run on a row now. */
 export function available<Row>(actions: RowAction<Row>[], row: Row, can?: ActionStatus[]): RowAction<Row>[] {
-  return forRow(actions, row).filter((action) => offBecause(action, row, can) === null);
+  return forRow(actions, row, can).filter((action) => offBecause(action, row, can) === null);
 }
 
 /** Returns the actions that exist for a row but cannot run now, each with the reason. */
@@ -67,7 +72,7 @@ export function unavailable<Row>(
   row: Row,
   can?: ActionStatus[],
 ): { action: RowAction<Row>; reason: string }[] {
-  return forRow(actions, row).flatMap((action) => {
+  return forRow(actions, row, can).flatMap((action) => {
     const reason = offBecause(action, row, can);
     return reason ? [{ action, reason }] : [];
   });

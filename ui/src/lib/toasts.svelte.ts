@@ -52,6 +52,11 @@ class Toasts {
     this.add({ kind: 'done', text, offer, stayMs: SUCCESS_MS, undo: false, target });
   }
 
+  /** Offers a next step, for as long as an undo. */
+  suggest(text: string, offer: ToastOffer, target?: Target): void {
+    this.add({ kind: 'done', text, offer, stayMs: UNDO_MS, undo: false, target });
+  }
+
   undoable(text: string, run: () => void, target?: Target): void {
     this.add({ kind: 'done', text, offer: { label: 'Undo', run }, stayMs: UNDO_MS, undo: true, target });
   }

@@ -5,6 +5,7 @@ import type { ActivityPage } from '../bindings/ActivityPage';
 import type { AddDetail } from '../bindings/AddDetail';
 import type { AddsPage } from '../bindings/AddsPage';
 import type { AlertsView } from '../bindings/AlertsView';
+import type { ChangePreview } from '../bindings/ChangePreview';
 import type { Changed } from '../bindings/Changed';
 import type { KeyAlertsView } from '../bindings/KeyAlertsView';
 import type { ClientsView } from '../bindings/ClientsView';
@@ -74,6 +75,9 @@ interface Reads {
   jobData: Text;
   jobRecord: JobDetail;
   jobsPreview: JobsPreview;
+  removeFlowPreview: ChangePreview;
+  replayFlowPreview: ChangePreview;
+  runSchedulePreview: ChangePreview;
   flow: FlowView;
   keyHistory: KeyHistory;
   keyScenario: Scenario;

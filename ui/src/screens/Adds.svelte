@@ -137,6 +137,7 @@
       limit,
       since: first ? (first.group?.firstSeq ?? first.seq) : null,
       grouped,
+      groupTicks: params.group !== '0',
       within: within ? Number(within) : null,
     };
   }
@@ -253,7 +254,9 @@
         {:else if row.idKind === 'unknown'}<span class="t3">Unknown</span>
         {:else}<Ident text={row.idText} room={width - (isGroup(row) ? COUNT_PX : 0)} strong={!isOrdinary(row)} />{/if}
         {#if row.group && isGroup(row)}
-          <span class="badge tone-gray push" title="{count(row.group.count)} adds within 10s"
+          <span
+            class="badge tone-gray push"
+            title="{count(row.group.count)} {grouped ? 'adds within 10s' : 'adds of this schedule'}"
             >×{brief(row.group.count)}</span
           >
         {/if}

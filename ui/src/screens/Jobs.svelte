@@ -93,6 +93,14 @@
       sparse: true,
       drop: 1,
     },
+    progress: {
+      label: 'Progress',
+      width: 76,
+      fit: (row) => (row.progress ? textWidth(row.progress) : 0),
+      max: 200,
+      sparse: true,
+      drop: 3,
+    },
     lease: { label: 'Lock expires', width: 92, fit: (row) => (row.holder ? 1 : 0), sparse: true, drop: 4 },
     attempts: {
       label: 'Attempts',
@@ -122,10 +130,10 @@
     },
   };
   const LAYOUTS: Partial<Record<JobState | '', string>> = {
-    active: 'id name queue key found worker lease attempts when created size',
+    active: 'id name queue key found progress worker lease attempts when created size',
     failed: 'id name queue key found error reason attempts entered created size',
   };
-  const DEFAULT_LAYOUT = 'id name queue state key found error attempts when created size';
+  const DEFAULT_LAYOUT = 'id name queue state progress key found error attempts when created size';
 
   /** Rare ones stand last and only while they count something, so that the others keep their places. */
   const CHIPS: { state: JobState; count: keyof JobCounts; label: string; rare?: boolean }[] = [
@@ -318,6 +326,9 @@
           >{workerOf(row)}</span
         >
       {/if}
+    {:else if column === 'progress'}<span class="t2 num" title={visible(row.progress ?? '')} data-testid="jobs.progress"
+        >{visible(row.progress ?? '')}</span
+      >
     {:else if column === 'lease'}{#if row.holder}<LeaseLeft holder={row.holder} />{/if}
     {:else if column === 'reason'}
       {#if row.reason}<span class="t2" title={row.reason}>{REASONS[row.reason] ?? row.reason}</span>{/if}

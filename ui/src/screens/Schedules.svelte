@@ -17,13 +17,14 @@
   import Sentence from '../components/Sentence.svelte';
   import Unknown from '../components/Unknown.svelte';
   import { copyText } from '../lib/actions';
-  import { supports } from '../lib/capabilities';
+
   import { timeUntil } from '../lib/clock.svelte';
   import { ColumnChoice } from '../lib/columns.svelte';
   import { count, momentTitle, overdue, timeLeft, visible } from '../lib/format';
   import { queueWidth, quotedQueue } from '../lib/libraries.svelte';
   import { ask, followPulse, live, renewalPause } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
+  import { plannedChange } from '../lib/plannedChange.svelte';
   import { isBullMq } from '../lib/queueId';
   import { go, joinKey, route, setParams } from '../lib/route.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
@@ -31,9 +32,18 @@
   import { monoWidth, textWidth } from '../lib/textWidth';
 
   const PAGE = 100;
+  const hasOwnJobName = ({ name, jobName }: ScheduleRow) => ![name, 'default', '__default__', ''].includes(jobName);
   const SORTS: SchedulesSort[] = ['name', 'queue', 'next', 'executions'];
   const COLUMNS: Column<ScheduleRow>[] = [
     { id: 'name', label: 'Schedule', width: 140, grow: 1, max: 180, fit: (row) => monoWidth(row.name), sort: 'name' },
+    {
+      id: 'jobName',
+      label: 'Job name',
+      width: 90,
+      max: 180,
+      sparse: true,
+      fit: (row) => (hasOwnJobName(row) ? textWidth(row.jobName) : 0),
+    },
     { id: 'queue', label: 'Queue', width: 90, max: 150, fit: (row) => queueWidth(row.queue), sort: 'queue', drop: 2 },
     {
       id: 'when',
@@ -45,7 +55,15 @@
         Math.max(textWidth(row.words), row.pattern ? monoWidth(row.pattern) + textWidth(` · ${row.zone}`) : 0),
     },
     { id: 'next', label: 'Next run', width: 104, sort: 'next' },
-    { id: 'executions', label: 'Total runs', width: 100, sort: 'executions', drop: 4 },
+    {
+      id: 'executions',
+      label: 'Total runs',
+      width: 100,
+      sparse: true,
+      fit: (row) => (row.executionsUnknown ? 0 : 1),
+      sort: 'executions',
+      drop: 4,
+    },
     {
       id: 'last',
       label: 'Last run',
@@ -56,9 +74,7 @@
     },
     { id: 'actions', label: '', title: 'Actions', width: 44, fixed: true },
   ];
-  /** What a place elsewhere does not tell. */
-  const AT_HOME = ['executions', 'last'];
-  const columns = $derived(supports('scheduleRuns') ? COLUMNS : COLUMNS.filter(({ id }) => !AT_HOME.includes(id)));
+
   const ACTIONS: RowAction<ScheduleRow>[] = [
     {
       id: 'job',
@@ -78,9 +94,9 @@
       label: 'Run now…',
       icon: 'live',
       key: 'R',
-      hidden: (row) => isBullMq(row.queue),
       changes: true,
-      run: (row) => ask1('run', row),
+      needs: 'runSchedule',
+      run: askToRun,
     },
     {
       id: 'delete',
@@ -89,7 +105,7 @@
       key: 'Delete',
       danger: true,
       changes: true,
-      run: (row) => ask1('delete', row),
+      run: askToDelete,
     },
   ];
 
@@ -100,15 +116,25 @@
   let table = $state<ReturnType<typeof DataTable<ScheduleRow>>>();
   let shown = { first: 0, last: 30 };
   let held = false;
-  /** The question that is asked, and about which schedule. */
-  let asking = $state<'run' | 'delete' | null>(null);
+  let isDeleting = $state(false);
   let named = $state('');
   let queue = $state('');
 
-  function ask1(what: 'run' | 'delete', row: ScheduleRow) {
+  function askToDelete(row: ScheduleRow): void {
     named = row.name;
     queue = row.queue;
-    asking = what;
+    isDeleting = true;
+  }
+
+  function askToRun(row: ScheduleRow): void {
+    const schedule = { queue: row.queue, name: row.name };
+    plannedChange.pending = {
+      title: `Run ${visible(hasOwnJobName(row) ? row.jobName : row.name)} now?`,
+      verb: 'Run now',
+      danger: false,
+      testid: 'schedules.run.dialog',
+      load: async () => [await ask({ type: 'runSchedulePreview', ...schedule }), { type: 'runSchedule', ...schedule }],
+    };
   }
 
   const params = $derived(route.place.params);
@@ -152,13 +178,13 @@
     <h1>Schedules</h1>
     <FilterBox
       value={filter}
-      placeholder="Filter by name or queue"
+      placeholder="Filter by name, job or queue"
       testid="schedules.filter"
       problem={null}
       onchange={(q) => setParams({ q })}
     />
     <span class="grow"></span>
-    <ListMenu testid="schedules" {columns} {choice} />
+    <ListMenu testid="schedules" columns={COLUMNS} {choice} />
   </div>
   {#if pager.error && live.connected}
     <Banner kind="bad" testid="schedules.error">
@@ -172,7 +198,7 @@
       bind:this={table}
       label="Schedules"
       testid="schedules"
-      {columns}
+      columns={COLUMNS}
       rows={pager.rows}
       total={view?.total ?? 0}
       rowKey={(row) => joinKey(row.queue, row.name)}
@@ -198,6 +224,7 @@
     >
       {#snippet cell(row, column, room)}
         {#if column === 'name'}<Ident text={row.name} {room} strong />
+        {:else if column === 'jobName'}<span title={visible(row.jobName)}>{visible(row.jobName)}</span>
         {:else if column === 'queue'}<span class="t2"><QueueName id={row.queue} /></span>
         {:else if column === 'when'}
           <div class="cut" title={row.words}>{row.words}</div>
@@ -215,7 +242,7 @@
                 ? `Run limit reached. The schedule will be deleted: ${momentTitle(row.nextRun)}`
                 : momentTitle(row.nextRun))}>{nextRun(row)}</span
           >
-        {:else if column === 'executions' && !supports('scheduleRuns', row.queue)}<Unknown />
+        {:else if column === 'executions' && row.executionsUnknown}<Unknown />
         {:else if column === 'executions'}<span class="num" class:t3={row.executions === 0}
             >{count(row.executions)}{row.limit === null ? '' : ` of ${count(row.limit)}`}</span
           >
@@ -223,13 +250,13 @@
           {#if row.lastAt !== null}
             <span class="pair"
               ><Moment at={row.lastAt} ago />
-              <span class={row.last === 'rejected' ? 'warn' : 't2'}
-                >({row.last}{#if row.lastJob}{row.last === 'added' ? '' : ','} job <Ident
-                    text={row.lastJob}
-                    id
-                    max={9}
-                  />{/if})</span
-              ></span
+              {#if row.last}<span class={['rejected', 'failed'].includes(row.last) ? 'warn' : 't2'}
+                  >({row.last}{#if row.lastJob && !isBullMq(row.queue)}{row.last === 'added' ? '' : ','} job <Ident
+                      text={row.lastJob}
+                      id
+                      max={9}
+                    />{/if})</span
+                >{/if}</span
             >
           {/if}
         {:else if column === 'actions'}
@@ -256,19 +283,9 @@
     </DataTable>
   </div>
 </div>
+
 <ConfirmDialog
-  bind:open={() => asking === 'run', () => (asking = null)}
-  title="Run {visible(named)} now"
-  verb="Run now"
-  danger={false}
-  ready
-  testid="schedules.run.dialog"
-  run={(send) => send({ type: 'actOnSchedule', name: named, queue, act: 'run' })}
->
-  <p>The schedule adds a job now. Its next scheduled run is not affected.</p>
-</ConfirmDialog>
-<ConfirmDialog
-  bind:open={() => asking === 'delete', () => (asking = null)}
+  bind:open={isDeleting}
   title={`Delete schedule "${visible(named)}"`}
   verb="Delete schedule"
   testid="schedules.delete.dialog"

@@ -71,13 +71,13 @@ it('a letter sends nothing, a typed word neither: R, then Enter replays', async 
   expect(host.sent('replayAdd')).toEqual([]);
 });
 
-it('an empty log after a restart says what is still there', async () => {
+it('an empty log beside existing jobs does not ask to connect a client', async () => {
   host.handlers.adds = () => addsPage([]);
   host.handlers.overview = () => overview({ counts: { ...overview().counts, adds: 0, logged: 0 } });
   render(App);
   await waitFor(() =>
     expect(screen.getByTestId('adds.empty').textContent).toMatch(
-      /No adds since the broker started at \d\d:\d\d:\d\d\.[^]* Jobs and keys are always saved/,
+      /The add log is empty/,
     ),
   );
 });

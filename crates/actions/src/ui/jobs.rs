@@ -1,4 +1,4 @@
-//! Handles the UI's requests to retry, promote and remove jobs.
+//! Handles the UI's requests to retry, promote, requeue and remove jobs.
 
 use crate::jobs::{self, CompletedJobs};
 use crate::ui::{Applied, FoundJobs, RowSource, Snapshot, require_write_access};
@@ -80,7 +80,7 @@ pub async fn apply_one(source: &dyn RowSource, plan_id: Option<&str>, action: Ac
     let (result, report) = run(source, plan_id, action, JobSelection::Ids { ids: vec![id.clone()] }).await?;
     let summary = match (report.applied.first(), report.skipped.first()) {
         (Some(job), _) => done(match (job_change(action)?, source.job_label(&job.id)) {
-            (JobChange::Retry, label) => format!("Job {label} is waiting again."),
+            (JobChange::Retry | JobChange::Requeue, label) => format!("Job {label} is waiting again."),
             (JobChange::Promote, label) => format!("Job {label} is ready to run."),
             (JobChange::Remove, label) => format!("Removed job {label}."),
         }),

@@ -3,7 +3,9 @@
 use crate::Report;
 use crate::ui::jobs::JobsPlan;
 use crate::ui::queues::CleanPlan;
-use onceover_backend::{Cleanup, Error, Guarded, Instant, Job, Key, Plan, PurgeQueue, Queue, QueueName, async_trait};
+use onceover_backend::{
+    Cleanup, Error, Guarded, Instant, Job, Key, Plan, PurgeQueue, Queue, QueueName, RemoveFlow, async_trait,
+};
 use onceover_explain::api::request::{JobsQuery, KeyRef, KeysQuery};
 use onceover_explain::api::view::{Action, ActionResult, ApiError, JobRow, KeyRow};
 use onceover_explain::query::plan_store::PlanStore;
@@ -12,6 +14,7 @@ use onceover_explain::query::plan_store::PlanStore;
 #[derive(Default)]
 pub struct Plans {
     pub(super) jobs: PlanStore<JobsPlan>,
+    pub(super) flows: PlanStore<Plan<RemoveFlow>>,
     pub(super) cleanups: PlanStore<CleanPlan>,
     pub(super) purges: PlanStore<Plan<PurgeQueue>>,
 }

@@ -7,6 +7,7 @@ pub mod recent;
 pub mod server;
 
 pub use server::ask;
+pub(crate) use server::recent_adds;
 
 use crate::redis_name;
 use crate::why::recent::RecentAdds;

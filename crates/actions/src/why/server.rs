@@ -163,7 +163,7 @@ async fn finished_state(backend: &dyn Backend, facts: &Facts) -> Option<JobState
 }
 
 /// Searches the queue's adds. An error becomes a note, because the prediction does not depend on them.
-async fn recent_adds(backend: &dyn Backend, queue: &str, text: &str) -> RecentAdds {
+pub(crate) async fn recent_adds(backend: &dyn Backend, queue: &str, text: &str) -> RecentAdds {
     if let Some(reason) = backend.capabilities().reason(Capability::PastAdds) {
         return RecentAdds::unavailable(reason);
     }

@@ -130,7 +130,13 @@ fn each_command_reads_its_own_flags() {
         limit: 7,
         json: false,
     };
-    let replay = ReplayOptions { queue: queue(), id: id(), data: Some("{}".to_owned()), yes: false, json: true };
+    let replay = ReplayOptions {
+        queue: queue(),
+        source: onceover_args::client::ReplayOf::Job(id()),
+        data: Some("{}".to_owned()),
+        yes: false,
+        json: true,
+    };
     for (line, expected) in [
         (
             "adds localhost --queue q --follow --json",

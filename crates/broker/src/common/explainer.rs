@@ -1,14 +1,19 @@
-//! Lets the program that hosts a broker supply the wording of decisions, which belongs to a higher layer.
+//! Lets the program that hosts a broker supply the parts of `ListAdds` that belong to a higher layer.
 
 use onceover_engine::api::effects::AddRecord;
+use onceover_engine::model::job_spec::Add;
 
-/// A function that explains the decision for an add. `ListAdds` returns its result as `why`.
 #[derive(Clone, Copy, Debug)]
-pub struct Explainer(pub fn(&AddRecord) -> String);
+pub struct Explainer {
+    /// Explains the decision for an add.
+    pub why: fn(&AddRecord) -> String,
+    /// Encodes the `PUSH` command of an add as MessagePack, without its payload.
+    pub command: fn(&Add) -> Vec<u8>,
+}
 
 impl PartialEq for Explainer {
     fn eq(&self, other: &Explainer) -> bool {
-        std::ptr::fn_addr_eq(self.0, other.0)
+        std::ptr::fn_addr_eq(self.why, other.why)
     }
 }
 

@@ -115,6 +115,7 @@ mod linux {
     use std::collections::HashMap;
     use std::fs;
     use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+    use std::path::Path;
 
     /// Returns the socket inodes of the local clients in `batch`.
     pub fn inodes(batch: &[LookupRequest]) -> Vec<(u64, &LookupRequest)> {
@@ -174,11 +175,35 @@ mod linux {
         entries.filter_map(|entry| inode(fs::read_link(entry.ok()?.path()).ok()?.to_str()?)).collect()
     }
 
+    /// Returns the name of the script that a process runs, or else the process's own name.
     pub fn name(pid: u32) -> String {
-        match fs::read_to_string(format!("/proc/{pid}/comm")) {
-            Ok(name) => name.trim_end().to_owned(),
-            Err(_) => format!("process {pid}"),
+        let Ok(name) = fs::read_to_string(format!("/proc/{pid}/comm")) else { return format!("process {pid}") };
+        // Node.js 24 gives its main thread this name.
+        let name = if name == "MainThread\n" { "node" } else { name.trim_end() };
+        if !["node", "bun", "deno"].contains(&name) && !name.starts_with("python") {
+            return name.to_owned();
         }
+        let command = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
+        let is_file = |path: &str| Path::new(&format!("/proc/{pid}/cwd")).join(path).is_file();
+        script(&String::from_utf8_lossy(&command), is_file).unwrap_or_else(|| name.to_owned())
+    }
+
+    /// Finds the script in an interpreter's command line. Other arguments can be secrets, so only the name of an existing file or of a
+    /// Python module is returned.
+    pub fn script(command: &str, is_file: impl Fn(&str) -> bool) -> Option<String> {
+        const TAKE_A_FILE: [&str; 7] =
+            ["-r", "--require", "--import", "--loader", "--env-file", "--preload", "--config"];
+        let mut args = command.split('\0').skip(1);
+        while let Some(arg) = args.next() {
+            match arg {
+                "-e" | "--eval" | "-p" | "--print" | "-c" | "-" => return None,
+                "-m" => return args.next().map(str::to_owned),
+                _ if TAKE_A_FILE.contains(&arg) => _ = args.next(),
+                _ if is_file(arg) || is_file(&format!("{arg}.js")) => return arg.rsplit('/').next().map(str::to_owned),
+                _ => {}
+            }
+        }
+        None
     }
 }
 

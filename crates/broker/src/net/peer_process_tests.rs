@@ -67,3 +67,20 @@ fn reads_both_forms_of_addresses() {
         assert_eq!(linux::row(broken), None, "{broken}");
     }
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_client_is_named_after_its_script() {
+    let cases = [
+        ("node --watch src/worker.js secret", Some("worker.js")),
+        ("node --require setup.js dist/main", Some("main")),
+        ("bun run worker.js", Some("worker.js")),
+        ("python3 -u -m app.worker", Some("app.worker")),
+        ("node -e code worker.js", None),
+        ("node secret", None),
+    ];
+    for (command, name) in cases {
+        let is_file = |path: &str| ["src/worker.js", "worker.js", "setup.js", "dist/main.js"].contains(&path);
+        assert_eq!(super::linux::script(&command.replace(' ', "\0"), is_file).as_deref(), name, "{command}");
+    }
+}

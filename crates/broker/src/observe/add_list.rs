@@ -6,6 +6,7 @@ use crate::observe::add_trace::owner_state;
 use crate::observe::core_view::CoreView;
 use onceover_backend::QueueSystem;
 use onceover_engine::model::add_notes::SkipCause;
+use onceover_engine::model::job_spec::payload_as_hex;
 use onceover_engine::model::key::DecisionCode;
 use onceover_wire::request::{AddsQuery, Systems};
 use serde_json::{Value, json};
@@ -49,6 +50,9 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
         if has_records {
             row["record"] = json!(entry.recorded_job());
         }
+        if query.request {
+            row["request"] = json!(request(entry, core.add_log.explainer));
+        }
         adds.push(row);
     }
     json!({
@@ -57,9 +61,17 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
         "oldest": core.add_log.oldest_seq(),
         "newest": core.add_log.newest_seq(),
         "dropped": core.add_log.last_evicted().into_iter().max(),
-    "gaps": core.add_log.gaps(),
-    "now": core.now.0,
+        "gaps": core.add_log.gaps(),
+        "now": core.now.0,
     })
+}
+
+/// Returns the fields of a bunqueue add's command, and its exact payload as MessagePack in hexadecimal.
+fn request(entry: &AddEntry, explainer: Option<Explainer>) -> Option<Value> {
+    let add = &entry.decided().filter(|_| !entry.is_truncated())?.add;
+    let fields = onceover_wire::json::to_json_value(&(explainer?.command)(add));
+    let data = payload_as_hex::serialize(&add.data, serde_json::value::Serializer).ok()?;
+    Some(json!({ "fields": fields, "data": data }))
 }
 
 fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
@@ -99,8 +111,8 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
         LoggedAdd::Decided(record) => {
             let decision = &record.decision;
             row["decision"] = decision.code.as_str().into();
-            if let Some(Explainer(explain)) = explainer {
-                row["why"] = explain(record).into();
+            if let Some(explainer) = explainer {
+                row["why"] = (explainer.why)(record).into();
             }
             row["jobId"] = decision.job.as_ref().map(ToString::to_string).into();
             if decision.code == DecisionCode::Replaced {

@@ -5,6 +5,7 @@ use crate::observe::add_log::{AddEntry, Category, LoggedAdd};
 use crate::observe::job_index::{JobIndex, Name};
 use crate::observe::job_record::JobStep;
 use crate::observe::scripted_index::ScriptedIndex;
+use crate::observe::ticks::TickIndex;
 use crate::observe::unsaved::{Saved, Unsaved};
 use onceover_backend::trace::{JobEvent, JobEventKind};
 use onceover_engine::model::key::{DecisionCode, Outcome};
@@ -25,6 +26,7 @@ pub(crate) struct Ring {
     pub(crate) unsaved: Unsaved,
     pub(crate) scripted: ScriptedIndex,
     pub(crate) jobs: JobIndex,
+    pub(crate) ticks: TickIndex,
     pub(crate) last_evicted_scripted: u64,
 }
 
@@ -120,6 +122,7 @@ impl Ring {
             }
         }
         self.jobs.insert(&entry);
+        self.ticks.insert(&entry);
         self.entries.push_back(entry);
     }
 
@@ -206,6 +209,7 @@ impl Ring {
         self.last_evicted = oldest.seq;
         self.unsaved.record_removal(&oldest);
         self.jobs.evict(&oldest);
+        self.ticks.evict(&oldest);
         if oldest.removed_at().is_some() {
             self.removed_jobs.pop_first();
         }
@@ -242,6 +246,7 @@ impl Ring {
         self.groups.shift(by);
         self.scripted.shift(by);
         self.jobs.shift(by);
+        self.ticks.shift(by);
     }
 }
 

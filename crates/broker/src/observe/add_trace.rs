@@ -86,6 +86,7 @@ fn engine_trace(record: &AddRecord) -> AddTrace {
         extend: spec.dedup.extend,
         replace: spec.dedup.replace,
         keep_last: spec.dedup.keep_last,
+        reschedule: false,
         is_inferred: false,
     };
     let (delay_ms, unknown) = (spec.delay.0.unsigned_abs(), record.add.unknown_options().to_vec());

@@ -100,6 +100,8 @@ pub enum JobStep {
     Requeued {
         due_at: Option<i64>,
     },
+    /// Onceover took the job from its worker.
+    Returned,
     Completed {
         result: Option<Payload>,
     },
@@ -144,7 +146,7 @@ impl JobStep {
         Some(match self {
             JobStep::Created => JobEventKind::Created,
             JobStep::Started(_) => JobEventKind::Started,
-            JobStep::Interrupted(_) | JobStep::Requeued { .. } => JobEventKind::Retrying,
+            JobStep::Returned | JobStep::Interrupted(_) | JobStep::Requeued { .. } => JobEventKind::Retrying,
             JobStep::Completed { .. } => JobEventKind::Completed,
             JobStep::Failed { .. } => JobEventKind::Failed,
             JobStep::Edited { .. } => JobEventKind::Edited,
@@ -173,6 +175,10 @@ impl JobRecord {
                 }
             }
             JobStep::Interrupted(outcome) => self.end_run(at, outcome),
+            JobStep::Returned => {
+                let is_disconnected = self.current_run().is_some_and(|run| run.disconnected_at.is_some());
+                self.end_run(at, if is_disconnected { RunOutcome::Disconnected } else { RunOutcome::Unknown });
+            }
             JobStep::Requeued { due_at } => {
                 let has_error = self.open_run().is_some_and(|run| run.error.is_some());
                 self.end_run(at, if has_error { RunOutcome::Failed } else { RunOutcome::Requeued });

@@ -29,4 +29,5 @@ pub(crate) mod saved_add_log;
 pub mod scripted;
 mod scripted_index;
 mod stored_entry;
+mod ticks;
 mod unsaved;

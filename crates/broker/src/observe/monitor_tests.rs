@@ -121,6 +121,7 @@ fn the_add_log_is_read_newest_first() {
             system: Systems::Bunqueue,
             ascending: false,
             removed: false,
+            request: false,
             job_id: None,
         })));
         let adds = response["data"]["adds"].as_array().unwrap().clone();
@@ -137,6 +138,7 @@ fn the_add_log_is_read_newest_first() {
         system: Systems::Bunqueue,
         ascending: false,
         removed: false,
+        request: false,
         job_id: None,
     })))["data"]["adds"][0]
         .clone();

@@ -196,7 +196,8 @@ impl AddLogSaver {
         let is_overloaded = log.changes - self.changes > NORMAL.rows as u64;
         self.changes = log.changes;
         // An unannounced change leaves the log marked as behind, so that the next ones need no transaction of their own.
-        let saved = self.save(if is_overloaded { OVERLOADED } else { NORMAL }, is_due, log, storage);
+        let saved =
+            self.save(if is_overloaded { OVERLOADED } else { NORMAL }, is_due || log.is_erasing(), log, storage);
         if let Err(error) = &saved
             && !self.has_failed
             && !matches!(error, StoreError::Busy { .. })

@@ -9,7 +9,7 @@ use onceover_backend::{AddResult, Decision, Error, ErrorKind, NewJob};
 use serde_json::{Value as Json, json};
 
 /// The name of a job that is added without one. Only such a job reaches a processor without a name.
-const DEFAULT_NAME: &str = "__default__";
+pub const DEFAULT_NAME: &str = "__default__";
 
 /// Adds a job that has passed [`check`](crate::add::check).
 pub async fn add(conn: &Connection, keyspace: &Keyspace, job: &NewJob) -> Result<AddResult, Error> {

@@ -20,6 +20,10 @@ pub async fn run_job(conn: &Connection, keyspace: &Keyspace, job: &Job) -> Resul
     Ok(outcome(&script::run(conn, keyspace, include_str!("scripts/run.lua"), &args).await?))
 }
 
+pub async fn requeue(conn: &Connection, keyspace: &Keyspace, args: &[&str]) -> Result<Outcome, Error> {
+    Ok(outcome(&script::run(conn, keyspace, include_str!("scripts/requeue.lua"), args).await?))
+}
+
 /// Runs Bull's counterpart of `remove.lua`, which has the same arguments and response.
 pub async fn remove_jobs(conn: &Connection, keyspace: &Keyspace, args: &[&str]) -> Result<Value, Error> {
     script::run(conn, keyspace, include_str!("scripts/remove.lua"), args).await
@@ -30,7 +34,8 @@ pub fn complete_links(job: &Job, links: JobLinks) -> JobLinks {
     let retry = (JobAction::Change(JobChange::Retry), RETRY_COMPLETED.to_owned());
     let unsupported = (job.state == JobState::Completed).then_some(retry).into_iter().collect();
     // Bull ignores `extend`, `replace` and `keepLastIfActive`.
-    JobLinks { is_next_run: is_next_run(job), unsupported, dedup: Dedup::default(), ..links }
+    let dedup = Dedup { ttl_ms: links.dedup.ttl_ms, ..Dedup::default() };
+    JobLinks { is_next_run: is_next_run(job), unsupported, dedup, ..links }
 }
 
 /// Bull adds a repeatable job's following run when a worker first takes this one.

@@ -16,9 +16,9 @@ mod schedules;
 mod script;
 mod subscription;
 
-pub use add::{add, replay};
+pub use add::{DEFAULT_NAME, add, replay};
 pub use adds::AddsWithBull;
-pub use change::{complete_links, remove_jobs, run_job};
+pub use change::{complete_links, remove_jobs, requeue, run_job};
 pub use control::set_paused;
 pub use detect::{Candidate, has_workers, is_bull_options, newest_jobs, recognize};
 pub use job_ids::KeysWithJobIds;

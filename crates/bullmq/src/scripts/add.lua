@@ -3,7 +3,8 @@
 --   owner's hash, logs, dependencies, processed, failed, unsuccessful
 -- ARGV: custom ID or "", name, data, options, now, delay, priority, push command, key or "", TTL or 0, extend, replace,
 --   keepLastIfActive, reschedule ("1" or "0"), expected owner or "", "1" if a key whose owner is gone is free, "1" to
---   also emit `debounced`, prefix of the queue's job hashes
+--   also emit `debounced`, prefix of the queue's job hashes. A flow's job also has its parent's hash or "", its `parent`
+--   field, and "1" if it has children
 -- Returns the decision and the job ID. The decision is "again" if the key's owner has changed.
 local id, now, delay, priority, ttl = ARGV[1], tonumber(ARGV[5]), tonumber(ARGV[6]), tonumber(ARGV[7]), tonumber(ARGV[10])
 local extend, replace, keep_last, reschedule = ARGV[11] == '1', ARGV[12] == '1', ARGV[13] == '1', ARGV[14] == '1'
@@ -95,6 +96,15 @@ end
 redis.call('HSET', hash, 'name', ARGV[2], 'data', ARGV[3], 'opts', ARGV[4], 'timestamp', ARGV[5], 'delay', ARGV[6], 'priority', ARGV[7])
 if ARGV[9] ~= '' then redis.call('HSET', hash, 'deid', ARGV[9]) end
 redis.call('XADD', KEYS[12], '*', 'event', 'added', 'jobId', id, 'name', ARGV[2])
+if (ARGV[19] or '') ~= '' then
+  redis.call('HSET', hash, 'parentKey', ARGV[19], 'parent', ARGV[20])
+  redis.call('SADD', ARGV[19] .. ':dependencies', hash)
+end
+if ARGV[21] == '1' then
+  redis.call('ZADD', ARGV[18] .. 'waiting-children', now, id)
+  emit('waiting-children', 'jobId', id)
+  return {decision, id}
+end
 if delay > 0 then
   delay_job(id, now + delay)
   return {decision, id}

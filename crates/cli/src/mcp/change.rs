@@ -1,5 +1,6 @@
 //! The tools that make changes.
 
+use crate::add::payload_excerpt;
 use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::mcp::McpServer;
 use crate::mcp::guard::{Guard, with_warnings};
@@ -8,7 +9,7 @@ use onceover_actions::adds;
 use onceover_actions::jobs::{self, CompletedJobs};
 use onceover_actions::keys::{self, DeferredAdd};
 use onceover_activity::{Change, Verb};
-use onceover_backend::{Content, Job, JobChange, Selection};
+use onceover_backend::{Content, Job, JobChange, QueueName, Selection};
 use onceover_connect::{NamedQueue, ServerUrl};
 use onceover_explain::text::decision::predicted_sentences;
 use onceover_explain::text::visible;
@@ -16,6 +17,7 @@ use rmcp::handler::server::wrapper::Parameters;
 use rmcp::model::JsonObject;
 use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;
+use serde_json::json;
 
 #[derive(Deserialize, schemars::JsonSchema)]
 pub struct ReleaseArgs {
@@ -43,9 +45,11 @@ pub struct ChangeArgs {
 pub struct ReplayArgs {
     /// The queue that contains the job.
     queue: String,
-    /// The ID of the job whose add to replay.
-    id: String,
-    /// A replacement payload, as JSON text or an object. Defaults to the job's payload.
+    /// The ID of the job whose add to replay. Pass either this or add.
+    id: Option<String>,
+    /// The number of an entry in an Onceover broker's add log, from list_adds. This also replays a discarded duplicate.
+    add: Option<u64>,
+    /// A replacement payload, as JSON text or an object. Defaults to the original payload.
     data: Option<String>,
     #[serde(flatten)]
     guard: Guard,
@@ -91,7 +95,7 @@ impl McpServer {
 
     #[tool(
         title = "Send a job's add again",
-        description = "Sends a job's add again, optionally with a different payload. Deduplication applies as it does to any other add.",
+        description = "Sends a job's add or an entry of the add log again, optionally with a different payload. Deduplication applies as it does to any other add.",
         annotations(destructive_hint = true)
     )]
     async fn replay_add(&self, Parameters(args): Parameters<ReplayArgs>) -> Response {
@@ -127,22 +131,37 @@ async fn release(address: &ServerUrl, named: NamedQueue, args: &ReleaseArgs) -> 
     if !key.is_safe_to_free() || key.has_blocking_job_id() || key.ttl_ms.is_some() {
         warnings.push(keys::preview(&key, DeferredAdd::Keep));
     }
-    let plan = keys::plan_release(&named.backend, &[key], DeferredAdd::Keep);
+    let plan = keys::plan_release(&named.backend, std::slice::from_ref(&key), DeferredAdd::Keep);
     keys::release(&named.backend, plan).await.into_result("key").map_err(error_message)?;
-    Ok(with_warnings("Released.", &warnings))
+    Ok(with_warnings("Released.", &warnings) + &replay_offer(&named, &key.queue, &[&key.key], &args.owner).await)
+}
+
+/// Names the call that replays the newest add that `owner` had made a duplicate, if there is one.
+async fn replay_offer(named: &NamedQueue, queue: &QueueName, freed: &[&str], owner: &str) -> String {
+    let Some(add) = adds::newest_discarded(&named.backend, queue, freed, owner).await else { return String::new() };
+    let call = json!({ "queue": queue.to_string(), "add": add.id.parse::<u64>().ok() });
+    format!("\nAdd #{} was the last to be discarded as a duplicate. To replay it:\n  replay_add {call}", add.id)
 }
 
 async fn replay(named: NamedQueue, args: &ReplayArgs) -> Response {
-    let job = find(&named, &args.id, &args.guard).await?;
-    let plan = adds::plan_replay(&named.backend, &job, args.data.as_deref()).await.map_err(error_message)?;
-    let data = args.data.as_deref().map(Content::from);
-    let summary = format!(
-        "{}\n{}",
-        summary("replayed", &job, data.as_ref().unwrap_or(&job.data)),
-        predicted_sentences(&plan.prediction)
-    );
+    let data = args.data.as_deref();
+    let (plan, subject, version) = match (&args.id, args.add) {
+        (Some(id), None) => {
+            let job = find(&named, id, &args.guard).await?;
+            let plan = adds::plan_replay(&named.backend, &job, data).await.map_err(error_message)?;
+            (plan, format!("This job would be replayed: {}", response::job(&job)), version("replayed", &job))
+        }
+        (None, Some(seq)) => {
+            let plan =
+                adds::plan_logged_replay(&named.backend, &named.queue, seq, data).await.map_err(error_message)?;
+            let subject = format!("Add #{seq} would be replayed: {}", visible(plan.source.name()));
+            (plan, subject, format!("{seq} {}", named.queue))
+        }
+        _ => return Err("Pass either id, for a job's add, or add, for an entry of the add log.".to_owned()),
+    };
+    let summary = format!("{subject}\nPayload: {}\n{}", payload_excerpt(&plan), predicted_sentences(&plan.prediction));
     // The warning for a deferred add does not say which one it is.
-    let target = (version("replayed", &job), &args.data, format!("{:?}", plan.losses));
+    let target = (version, &args.data, format!("{:?}", plan.losses));
     let warnings = adds::replay_warnings(&plan);
     if let Some(response) = args.guard.intercept(&summary, &target, &warnings) {
         return response;
@@ -157,15 +176,21 @@ async fn change_job(named: NamedQueue, args: &ChangeArgs, change: JobChange, suc
     let (job, verb) = (find(&named, &args.id, &args.guard).await?, jobs::past_tense(change));
     let (summary, target) = (summary(verb, &job, &job.data), version(verb, &job));
     let completed = if args.guard.state()?.is_some() { CompletedJobs::Retry } else { CompletedJobs::Skip };
-    let plan =
-        jobs::plan(&named.backend, vec![job], change, Selection::Named, completed).await.map_err(error_message)?;
+    let plan = jobs::plan(&named.backend, vec![job.clone()], change, Selection::Named, completed)
+        .await
+        .map_err(error_message)?;
     let warnings = jobs::notes(&plan);
     // A plan without targets changes nothing, and reports why.
     if let Some(response) = args.guard.intercept(&summary, &target, &warnings).filter(|_| !plan.targets.is_empty()) {
         return response;
     }
     jobs::apply(&named.backend, plan, |_| true, |_, _| {}).await.into_result("job").map_err(error_message)?;
-    Ok(with_warnings(success, &warnings))
+    let mut response = with_warnings(success, &warnings);
+    if change == JobChange::Remove {
+        let freed: Vec<&str> = job.key.as_deref().into_iter().chain([&*job.id]).collect();
+        response += &replay_offer(&named, &job.queue, &freed, &job.id).await;
+    }
+    Ok(response)
 }
 
 /// Reads a job, which must be in the state that the caller expects.
@@ -203,7 +228,10 @@ pub fn describe(tool: &str, arguments: &JsonObject) -> Change {
         "retry_job" => named(Verb::RETRY, "job", "id"),
         "promote_job" => named(Verb::PROMOTE, "job", "id"),
         "remove_job" => named(Verb::REMOVE, "job", "id"),
-        "replay_add" => Change::replay(text("queue"), text("id").unwrap_or_default()),
+        "replay_add" => match arguments.get("add").and_then(|seq| seq.as_u64()) {
+            Some(seq) => Change::replay_logged(text("queue"), seq),
+            None => Change::replay(text("queue"), text("id").unwrap_or_default()),
+        },
         _ => Change::named(Verb::new("tool", "Call", "Called"), "tool", tool).in_queue(text("queue")).confidential(),
     }
 }

@@ -175,6 +175,7 @@ pub fn add(add: &Add) -> String {
 pub fn explained_add(add: &Add, why: &str) -> String {
     let [data, options, kept] = [&add.data, &add.options, &add.existing_data]
         .map(|value| value.as_ref().map(|value| excerpt(value, ROW_VALUE_BYTES_MAX)));
+    let seq = add.seq().map(|seq| seq.to_string());
     let facts = [
         ("key", &add.key),
         ("job", &add.job),
@@ -183,6 +184,7 @@ pub fn explained_add(add: &Add, why: &str) -> String {
         ("existing payload", &kept),
         ("options", &options),
         ("client", &add.client),
+        ("add", &seq),
     ];
     let facts = facts.iter().filter_map(|(word, text)| Some(format!(" {word}: {}", visible(text.as_deref()?))));
     let facts: Vec<String> = facts.collect();

@@ -12,6 +12,7 @@ fn job_call(change: JobChange, queue: &str, id: &str, state: &str) -> String {
         JobChange::Retry => "retry_job",
         JobChange::Promote => "promote_job",
         JobChange::Remove => "remove_job",
+        JobChange::Requeue => return String::new(),
     };
     format!("\n  {tool} {}", json!({ "queue": queue, "id": id, "state": state }))
 }

@@ -120,7 +120,7 @@ fn sequence(add: &Add) -> Option<u64> {
     add.id.parse().ok()
 }
 
-fn parse_add(row: &Value) -> Option<Add> {
+pub(super) fn parse_add(row: &Value) -> Option<Add> {
     let (queue, at) = (parse::queue(row["queue"].as_str().unwrap_or_default()), parse::timestamp(&row["at"])?);
     let add = Add {
         job: parse::string(&row["jobId"]),

@@ -181,6 +181,7 @@ fn parse_key(row: &Value, now: i64) -> Option<Key> {
         extend: strategy.map_or(!row["extended"].is_null(), |strategy| strategy == "extend"),
         replace: strategy == Some("replace"),
         keep_last: strategy == Some("keepLast"),
+        reschedule: false,
         is_inferred: strategy.is_none(),
     };
     let id = row["jobId"].as_str()?;

@@ -3,6 +3,7 @@
 
 pub mod adds;
 pub mod keys;
+pub mod logged_add;
 pub mod records;
 pub mod redis;
 pub mod rules;

@@ -2,7 +2,7 @@
 
 use crate::Client;
 use crate::onceover::keys::KeyPages;
-use onceover_backend::{AddKey, AddSource, Dedup, Error, ErrorKind, Pages};
+use onceover_backend::{AddKey, AddSource, Dedup, Error, ErrorKind, Pages, ReplaySource};
 use onceover_engine::model::deduplication_rule::{DeduplicationRule, is_rule_key};
 use onceover_wire::assign_rule_keys;
 use onceover_wire::request::Request;
@@ -55,19 +55,24 @@ impl RuleClient {
     pub(crate) async fn key_of(&self, source: AddSource<'_>) -> Result<Option<AddKey>, Error> {
         let (queue, key) = match source {
             AddSource::New { queue, job } => (queue, job.key.as_deref()),
-            AddSource::Replay { job, .. } => (&job.queue, job.key.as_deref()),
+            AddSource::Replay { source, edits } => {
+                (source.queue(), edits.options.as_ref().map_or(source.key(), |edited| edited.key.as_deref()))
+            }
         };
-        if key.is_some_and(|key| !is_rule_key(key)) {
+        // The key of a logged add can be the hash of its payload, which only the decoder computes.
+        let is_logged = matches!(source, AddSource::Replay { source: ReplaySource::Add(_), .. });
+        if !is_logged && key.is_some_and(|key| !is_rule_key(key)) {
             return Ok(None);
         }
         let rule = match self.rule(&queue.name).await? {
             None if key.is_none() => return Ok(None),
+            Some(_) if key.is_some_and(|key| !is_rule_key(key)) => None,
             Some(rule) if rule.dry_run => return Ok(Some(AddKey::default())),
             rule => rule,
         };
         let push = match source {
             AddSource::New { queue, job } => self.client.add_command(queue, job)?,
-            AddSource::Replay { job, data, replace } => self.client.replay_command(job, data, replace).await?,
+            AddSource::Replay { source, edits } => self.client.replay_command(source, edits).await?,
         };
         let Request::Engine(mut command) = push.decode()? else { return Ok(None) };
         let [add] = command.adds_mut() else { return Ok(None) };
@@ -76,8 +81,13 @@ impl RuleClient {
             rule.apply_options(add);
         }
         let ttl_ms = add.spec.dedup.ttl.map(|ttl| ttl.0.unsigned_abs());
-        let dedup =
-            Dedup { ttl_ms, extend: add.spec.dedup.extend, replace: add.spec.dedup.replace, ..Dedup::default() };
+        let dedup = Dedup {
+            ttl_ms,
+            extend: add.spec.dedup.extend,
+            replace: add.spec.dedup.replace,
+            keep_last: add.spec.dedup.keep_last,
+            ..Dedup::default()
+        };
         Ok(Some(AddKey { key: add.dedup_key.as_deref().map(str::to_owned), dedup, is_from_rule: rule.is_some() }))
     }
 

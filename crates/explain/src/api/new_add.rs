@@ -24,6 +24,8 @@ pub struct NewAdd {
     pub replace: bool,
     /// Defers the add while the owner is active.
     pub keep_last_if_active: bool,
+    /// Gives a delayed owner the delay of this add. Only BullMQ supports it.
+    pub reschedule: bool,
     pub delay_ms: Option<u64>,
     /// Higher priorities run first. Within a group, lower priorities run first.
     pub priority: Option<i32>,

@@ -12,6 +12,7 @@ pub fn job_change(action: Action) -> Result<JobChange, ApiError> {
         Action::Retry => Ok(JobChange::Retry),
         Action::Remove => Ok(JobChange::Remove),
         Action::Promote => Ok(JobChange::Promote),
+        Action::Return => Ok(JobChange::Requeue),
         Action::Release
         | Action::Window
         | Action::Replay
@@ -19,7 +20,8 @@ pub fn job_change(action: Action) -> Result<JobChange, ApiError> {
         | Action::Resume
         | Action::Edit
         | Action::Fail
-        | Action::Return
+        | Action::RemoveFlow
+        | Action::ReplayFlow
         | Action::Drain
         | Action::Clean
         | Action::Obliterate => Err(bad_request("action: must be retry, remove or promote")),
@@ -33,6 +35,7 @@ pub fn change_message(change: JobChange, jobs: u64) -> String {
         JobChange::Retry => format!("Retried {jobs}."),
         JobChange::Remove => format!("Removed {jobs}."),
         JobChange::Promote => format!("Promoted {jobs}."),
+        JobChange::Requeue => format!("Requeued {jobs}."),
     }
 }
 

@@ -12,11 +12,19 @@ use onceover_wire::request::Request;
 
 /// Converts a draft and its MessagePack payload to an engine add. The error has the message that a client would receive.
 pub fn add(new: &NewAdd, data: Option<&[u8]>) -> Result<Add, Invalid> {
+    if new.reschedule {
+        return Err(Invalid::new("dedup.reschedule", "Only BullMQ supports `reschedule`.".to_owned()));
+    }
     match decode(&frame(new, data)).result {
         Ok(Request::Engine(Command::Push { add, .. })) => Ok(add),
         Ok(_) => unreachable!("the frame is a PUSH command"),
         Err(error) => Err(Invalid { field: error.field.map(String::from), message: error.text }),
     }
+}
+
+/// Encodes the PUSH command that sends an add again, without its payload.
+pub fn command(add: &Add) -> Vec<u8> {
+    frame(&super::draft::options(add), None).to_vec()
 }
 
 /// Validates a queue name with the rules that apply to clients.

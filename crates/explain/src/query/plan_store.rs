@@ -1,6 +1,6 @@
 //! Keeps the plans of open previews until the UI confirms one.
 
-use crate::api::request::{CleanRequest, JobSelection};
+use crate::api::request::{CleanRequest, JobSelection, ScheduleRef};
 use crate::api::view::{Action, ApiError, ApiErrorCode, JobState};
 use crate::query::limits::{STORED_PLAN_JOBS_MAX, STORED_PLANS_MAX};
 use parking_lot::Mutex;
@@ -19,6 +19,7 @@ pub enum Subject {
     },
     /// A drain or an obliteration.
     Queue(Action, String),
+    Schedule(ScheduleRef),
 }
 
 impl Subject {

@@ -92,6 +92,21 @@ pub fn count_in_state(counts: &JobCounts, state: JobState) -> u64 {
     }
 }
 
+/// Formats a job's progress, which is any JSON value. Every library starts at 0, and a number is a percentage by convention.
+#[must_use]
+pub fn progress_label(json: &str) -> Option<String> {
+    const CHARS_MAX: usize = 80;
+    match json.parse::<f64>() {
+        Ok(0.0) => None,
+        Ok(percent @ 0.0..=100.0) => Some(format!("{}%", (percent * 10.0).floor() / 10.0)),
+        _ => {
+            let text = serde_json::from_str::<String>(json).unwrap_or_else(|_| json.to_owned());
+            let ellipsis = if text.chars().nth(CHARS_MAX).is_some() { "…" } else { "" };
+            (!text.is_empty()).then(|| text.chars().take(CHARS_MAX).chain(ellipsis.chars()).collect())
+        }
+    }
+}
+
 /// What a server knows about a job. Timestamps are in ms.
 pub struct JobFacts<'a> {
     pub id: Id<'a>,

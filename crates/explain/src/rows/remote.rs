@@ -9,6 +9,7 @@ use crate::rows::values::{Data, Id, Queue};
 use crate::text::decision::{logged_remote_sentence, short_remote_sentence, traced_facts};
 use crate::text::record::end_view;
 use crate::text::words::decision_code;
+use onceover_backend::scripted::is_uuid;
 use onceover_backend::{Add, Content, Decision, Job, JobState, Key, KeyKind as BackendKind, Owner};
 use onceover_engine::model::key::DecisionCode;
 
@@ -116,5 +117,11 @@ pub fn add_row<C: Fn() -> Option<String>>(facts: &AddFacts<'_, C>, add: &Add) ->
     let add = Add { data: None, existing_data: None, ..add.clone() };
     let (why, short) = (logged_remote_sentence(&add), short_remote_sentence(&add));
     let row = facts.row(why, short, if may_lack_key { IdKind::Unknown } else { IdKind::None });
+    let is_generated = add.schedule.is_some() || (add.requested_id.is_none() && is_uuid(&row.id_text));
+    let row = if row.id_kind == IdKind::JobId && add.is_created() && is_generated {
+        AddRow { id_kind: IdKind::None, id_text: String::new(), ..row }
+    } else {
+        row
+    };
     AddRow { facts: notes, warn, end: add.trace.end.as_deref().map(end_view), ..row }
 }

@@ -37,6 +37,11 @@ fn queue_action(action: &QueueAction, is_remote: bool) -> Option<Change> {
         QueueAction::RetryJob { id } => job(Verb::RETRY, "job", id),
         QueueAction::RemoveJob { id } => job(Verb::REMOVE, "job", id),
         QueueAction::PromoteJob { id } => job(Verb::PROMOTE, "job", id),
+        QueueAction::ReturnJob { id } => job(Verb::REQUEUE, "active job", id),
+        QueueAction::RemoveFlow { id } => job(Verb::REMOVE, "the flow of job", id),
+        QueueAction::RunSchedule(schedule) => {
+            Change::named(Verb::new("schedule", "Run", "Ran"), "schedule", &schedule.name).in_queue(&*schedule.queue)
+        }
         QueueAction::BulkJobs { action, jobs } => bulk_jobs(*action, jobs, is_remote)?,
         QueueAction::SendAdd(add) => Change::add(&add.queue),
         QueueAction::EditJobData { id, .. } => {
@@ -94,11 +99,7 @@ fn broker_action(action: &BrokerAction) -> Option<Change> {
         BrokerAction::SetKeyWindow(key) => {
             Change::named(change("set-ttl"), "the TTL of key", &key.key).in_queue(&*key.queue)
         }
-        BrokerAction::ReplayAdd { seq } => {
-            Change::new(Verb::new("replay", "Replay", "Replayed"), format!("add #{seq}"))
-                .with_target(seq)
-                .confidential()
-        }
+        BrokerAction::ReplayAdd { seq } => Change::replay_logged(None, *seq),
         BrokerAction::StartRun(run) => {
             let words = format!("a run of {} to", plural(run.times.into(), "add"));
             Change::of_queue(Verb::new("load-run", "Start", "Started"), &words, &run.add.queue).confidential()
@@ -106,7 +107,11 @@ fn broker_action(action: &BrokerAction) -> Option<Change> {
         BrokerAction::StopRun { id } => Change::new(Verb::new("load-run", "Stop", "Stopped"), format!("run {id}")),
         BrokerAction::ClearLog => Change::new(Verb::new("clear-log", "Clear", "Cleared"), "the add log"),
         BrokerAction::FailJob { id } => Change::named(Verb::new("fail", "Force-fail", "Force-failed"), "job", id),
-        BrokerAction::ReturnJob { id } => Change::named(Verb::new("return", "Requeue", "Requeued"), "active job", id),
+        BrokerAction::ReplayFlow { seq } => {
+            Change::new(Verb::new("replay", "Replay", "Replayed"), format!("the flow of add #{seq}"))
+                .with_target(seq)
+                .confidential()
+        }
         BrokerAction::DrainQueue(at) => Change::of_queue(Verb::new("drain", "Drain", "Drained"), "queue", &at.queue),
         BrokerAction::ObliterateQueue(at) => {
             Change::of_queue(Verb::new("obliterate", "Obliterate", "Obliterated"), "queue", &at.queue)

@@ -4,6 +4,7 @@ use crate::adds::{lost, since};
 use crate::query::core_access::read_core;
 use crate::query::data::{can_replay, full_payload};
 
+use onceover_backend::scripted::is_uuid;
 use onceover_broker::observe::add_log::{AddEntry, AddSource, LoggedAdd};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::effects::AddRecord;
@@ -12,7 +13,7 @@ use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::result::add_not_found;
-use onceover_explain::api::view::{AddDetail, AddRow, ApiError, BulkPosition, IdKind};
+use onceover_explain::api::view::{AddDetail, AddRow, ApiError, BulkPosition, Chip, IdKind};
 use onceover_explain::payload;
 use onceover_explain::rows::add::{AddFacts, explain_invalid_add};
 use onceover_explain::rows::remote::add_row;
@@ -90,6 +91,11 @@ pub fn row(entry: &AddEntry) -> AddRow {
         }
     };
     let row = facts.row(decision::logged_explanation(record), decision::short_sentence(record), IdKind::None);
+    // The clients generate an ID for each job of a flow.
+    let is_in_flow =
+        record.add.spec.rare.as_ref().is_some_and(|rare| rare.parent_id.is_some() || !rare.children_ids.is_empty());
+    let is_generated = is_in_flow && row.id_kind == IdKind::JobId && row.chip == Chip::Created && is_uuid(&row.id_text);
+    let row = if is_generated { AddRow { id_kind: IdKind::None, id_text: String::new(), ..row } } else { row };
     AddRow {
         id_kind: if row.id_kind == IdKind::Key && record.add.spec.dedup.from_hash { IdKind::Hash } else { row.id_kind },
         warn: decision::warns(record),
@@ -166,6 +172,7 @@ fn detail(snapshot: AddSnapshot) -> AddDetail {
         owner_data: owner_data.map(|data| payload_text(&data, data.len())),
         answered: format_response(&entry),
         advice: decision::advice(&entry.to_add()),
+        trial: decision::advised_trial(&entry.to_add()),
         can: vec![can_replay(&entry, data.is_some())],
         row,
     }

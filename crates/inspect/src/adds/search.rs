@@ -41,6 +41,7 @@ pub struct ParsedQuery {
     since: Option<u64>,
     /// Whether repeated adds are combined into one row.
     grouped: bool,
+    groups_ticks: bool,
     /// Restricts the results to one group.
     within: Option<u64>,
 }
@@ -80,6 +81,7 @@ pub fn parse_query(query: &AddsQuery) -> Result<ParsedQuery, ApiError> {
         // A group can have both late duplicates and others.
         grouped: query.grouped && query.chip != AddsChip::Late && query.within.is_none(),
         within: query.within,
+        groups_ticks: query.group_ticks,
     })
 }
 
@@ -110,8 +112,8 @@ struct Results {
     entries: Vec<AddEntry>,
     /// Parallel to `entries`: the existing job's payload, if the entry's payload was discarded.
     owner_data: Vec<Option<Payload>>,
-    /// Parallel to `entries` for a grouped query, otherwise empty.
-    groups: Vec<AddGroup>,
+    /// Parallel to `entries`, or empty.
+    groups: Vec<Option<AddGroup>>,
     /// The cursor after the last of `entries`.
     last: Option<Cursor>,
     next: Option<Cursor>,
@@ -121,6 +123,8 @@ struct Results {
     scanned: u64,
     counts: AddCounts,
     gap: Option<String>,
+    /// How many ticks are in the row of a newer one.
+    grouped_ticks: u64,
 }
 
 impl Search {
@@ -204,7 +208,12 @@ impl Search {
     fn scan_within_group(&mut self, core: &CoreView<'_>, results: &mut Results, group: u64) {
         let budget = Cell::new(SEARCH_BYTES_MAX);
         let below = self.below.take().or(self.query.after.map(|after| after.seq)).unwrap_or(u64::MAX);
-        for entry in core.add_log.members(group).skip_while(|entry| entry.seq >= below) {
+        let log = core.add_log;
+        let members: Box<dyn Iterator<Item = &AddEntry>> = match log.get(group).and_then(AddEntry::tick_of) {
+            Some(schedule) => Box::new(log.iter().filter(move |entry| entry.tick_of() == Some(schedule))),
+            None => Box::new(log.members(group)),
+        };
+        for entry in members.skip_while(|entry| entry.seq >= below) {
             if budget.get() == 0 {
                 self.below = Some(entry.seq + 1);
                 return;
@@ -253,7 +262,8 @@ impl Search {
             newer: results.newer,
             total: results.matched,
             // A grouped query can count only the adds scanned so far.
-            hidden: if self.query.grouped { results.scanned.min(all) } else { all }.saturating_sub(results.matched),
+            hidden: if self.query.grouped { results.scanned.min(all) } else { all }
+                .saturating_sub(results.matched + results.grouped_ticks),
             counts: results.counts,
             gap: results.gap,
             note: resume.map(|resume| format!("Searched {} of {} adds.", count(resume.scanned.min(all)), count(all))),
@@ -265,7 +275,7 @@ fn rows(results: &Results) -> Vec<AddRow> {
     let row = |(index, entry): (usize, &AddEntry)| {
         let owner_data = results.owner_data.get(index).and_then(Option::as_deref);
         AddRow {
-            group: results.groups.get(index).copied(),
+            group: results.groups.get(index).copied().flatten(),
             lost: lost::describe(entry, owner_data),
             ..short_row(entry)
         }
@@ -303,6 +313,9 @@ impl Results {
     fn fill_unfiltered(&mut self, activity: &AddLog, query: &ParsedQuery) {
         let after = query.after.map_or(u64::MAX, |after| after.seq);
         let since = query.since.unwrap_or(u64::MAX);
+        if query.mark.is_none() && query.groups_ticks && activity.older_ticks() > 0 {
+            return self.fill_with_grouped_ticks(activity, query);
+        }
         let Some(mark) = query.mark else {
             self.matched = self.counts.all;
             self.newer = activity.count_after(since) as u64;
@@ -317,6 +330,20 @@ impl Results {
         self.set_next_cursor(marked.next().is_some());
     }
 
+    /// Fills the page with all entries except the older ticks of each schedule.
+    fn fill_with_grouped_ticks(&mut self, log: &AddLog, query: &ParsedQuery) {
+        let is_shown = |entry: &&AddEntry| log.ticks(entry).is_none_or(|ticks| ticks.newest == entry.seq);
+        self.grouped_ticks = log.older_ticks();
+        self.matched = self.counts.all - self.grouped_ticks;
+        self.newer = log.after(query.since.unwrap_or(u64::MAX)).filter(is_shown).count() as u64;
+        let mut shown = log.before(query.after.map_or(u64::MAX, |after| after.seq)).filter(is_shown);
+        for entry in shown.by_ref().take(query.limit) {
+            self.groups.push(log.ticks(entry).map(|ticks| AddGroup { first_seq: entry.seq, count: ticks.count }));
+            self.entries.push(entry.clone());
+        }
+        self.set_next_cursor(shown.next().is_some());
+    }
+
     fn set_next_cursor(&mut self, more: bool) {
         let last = self.entries.last().filter(|_| more);
         self.next = last.map(|last| Cursor { seq: last.seq, matched: self.matched, scanned: self.scanned });
@@ -329,7 +356,7 @@ impl Results {
         self.newer += u64::from(query.since.is_some_and(|since| seq > since));
         if self.entries.len() < query.limit {
             self.entries.push(entry.clone());
-            self.groups.extend(group.map(|group| AddGroup { first_seq: group.oldest, count: group.count }));
+            self.groups.push(group.map(|group| AddGroup { first_seq: group.oldest, count: group.count }));
             self.last = Some(Cursor { seq, matched: self.matched, scanned: self.scanned });
         } else if self.next.is_none() {
             self.next = self.last;

@@ -1,20 +1,27 @@
 //! The schedule list and its actions.
 
+use crate::jobs::removed::PREFIX as REMOVED_PREFIX;
 use crate::query::core_access::{execute, read_core};
-use onceover_broker::BrokerHandle;
+use onceover_backend::JobState;
+use onceover_broker::observe::add_log::AddLog;
+use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, ScheduleCommand};
 use onceover_engine::api::reply::{Reply, ScheduleReply};
 use onceover_engine::model::schedule::{RunOutcome, Schedule, Timing};
-use onceover_explain::api::request::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};
-use onceover_explain::api::result::{Outcome, bad_request, done, refused};
-use onceover_explain::api::view::{ApiError, RefusalCode, ScheduleRow, SchedulesView};
+use onceover_explain::api::request::{ScheduleAct, ScheduleRef, ScheduleVerb, SchedulesQuery, SchedulesSort};
+use onceover_explain::api::result::{Outcome, bad_request, done, not_found, refused};
+use onceover_explain::api::view::{ApiError, ChangePreview, RefusalCode, ScheduleRow, SchedulesView};
 use onceover_explain::payload::Needle;
+use onceover_explain::rows::values::qualified_id;
 use onceover_explain::text::schedule::describe;
 use onceover_explain::text::words::code;
+use std::collections::HashMap;
 use std::sync::Arc;
 
 /// Maximum rows per page.
 const ROWS_MAX: usize = 200;
+/// How long after the start of a run its worker can take to add the next one.
+const RUN_START_SLACK_MS: i64 = 5_000;
 
 /// Sorts by a number, then a string, then the schedule's name. Also serves as the page cursor.
 type SortKey = (i64, String, String);
@@ -46,7 +53,10 @@ pub async fn view(broker: &BrokerHandle, query: SchedulesQuery) -> Result<Schedu
         let mut entries: Vec<(SortKey, &Schedule)> = Vec::new();
         for schedule in core.engine.schedules() {
             all += 1;
-            if !is_match(&schedule.rule.name) && !is_match(&schedule.rule.spec.queue) {
+            if ![&schedule.rule.name, &schedule.rule.spec.name, &schedule.rule.spec.queue]
+                .iter()
+                .any(|text| is_match(text))
+            {
                 continue;
             }
             total += 1;
@@ -92,6 +102,8 @@ fn row(schedule: &Schedule, local_zone: &Arc<str>) -> ScheduleRow {
     let last = schedule.last.as_ref();
     ScheduleRow {
         note: None,
+        executions_unknown: false,
+        job_id_stem: None,
         name: rule.name.to_string(),
         queue: rule.spec.queue.to_string(),
         job_name: rule.spec.name.to_string(),
@@ -116,6 +128,54 @@ fn outcome_label(outcome: RunOutcome) -> &'static str {
         RunOutcome::Rejected => "rejected",
         RunOutcome::NoWorker => "no worker",
         RunOutcome::Missed => "missed while stopped",
+    }
+}
+
+pub async fn preview_run(
+    broker: &BrokerHandle,
+    ScheduleRef { name, .. }: ScheduleRef,
+) -> Result<ChangePreview, ApiError> {
+    let gone = not_found(format!("Schedule {} no longer exists.", code(&name)));
+    let find = move |core: &CoreView<'_>| {
+        Some(core.engine.schedules().find(|schedule| *schedule.rule.name == *name)?.rule.spec.name.clone())
+    };
+    let job = code(&read_core(broker, find).await?.ok_or(gone)?);
+    let text = format!(
+        "One {job} job is added now, with the schedule's payload and options. The next scheduled run is not affected."
+    );
+    Ok(ChangePreview { text, ..ChangePreview::default() })
+}
+
+/// Gives each BullMQ or Bull schedule the newest run that the add log has recorded.
+pub fn add_last_runs(log: &AddLog, rows: &mut [ScheduleRow]) {
+    let mut open: HashMap<(String, String), &mut ScheduleRow> = rows
+        .iter_mut()
+        .map(|row| ((row.queue.clone(), row.job_id_stem.take().unwrap_or_else(|| row.name.clone())), row))
+        .collect();
+    for entry in log.iter() {
+        if open.is_empty() {
+            return;
+        }
+        let Some((queue, schedule)) = entry.tick_of() else { continue };
+        let Some(record) = &entry.record else { continue };
+        let Some(run) = record.runs.first() else { continue };
+        let Some(row) = open.remove(&(queue.to_owned(), schedule.to_owned())) else { continue };
+        if row.last_at.is_some_and(|at| at > run.started_at + RUN_START_SLACK_MS) {
+            continue;
+        }
+        row.last_at = Some(run.started_at);
+        row.last_job = match record.removed_at {
+            Some(_) => Some(format!("{REMOVED_PREFIX}{}", entry.seq)),
+            None => entry.created_id().map(|id| qualified_id(queue, &id)),
+        };
+        if row.last.is_empty() {
+            row.last = match record.state {
+                JobState::Gone if record.current_run().is_some() => "running",
+                JobState::Gone => "started",
+                state => state.as_str(),
+            }
+            .to_owned();
+        }
     }
 }
 

@@ -102,6 +102,7 @@ fn ui_action(action: JobAction) -> Action {
         JobAction::Change(JobChange::Retry) => Action::Retry,
         JobAction::Change(JobChange::Promote) => Action::Promote,
         JobAction::Change(JobChange::Remove) | JobAction::Clean => Action::Remove,
+        JobAction::Change(JobChange::Requeue) => Action::Return,
         JobAction::Replay => Action::Replay,
         JobAction::Edit => Action::Edit,
     }
@@ -141,6 +142,7 @@ pub async fn change(
         JobChange::Retry => PlannedChange::Retry,
         JobChange::Promote => PlannedChange::Promote,
         JobChange::Remove => PlannedChange::Remove,
+        JobChange::Requeue => return Err(super::unsupported()),
     };
     apply_plan(broker, change, jobs).await
 }

@@ -1,5 +1,6 @@
 //! The local broker's bunqueue queues as a backend, so that the UI changes them through the same plans and previews as a connection.
 
+mod flows;
 mod jobs;
 mod keys;
 mod purge;
@@ -68,8 +69,8 @@ impl Backend for CoreBackend {
     }
 
     fn capabilities(&self) -> Capabilities {
-        use Capability::{Add, EditData, LiveAdds, LiveCapture, PastAdds, Replay, Schedules};
-        let missing = [Add, EditData, LiveAdds, LiveCapture, PastAdds, Replay, Schedules];
+        use Capability::{Add, EditData, LiveAdds, LiveCapture, PastAdds, Replay, Requeue, RunSchedule, Schedules};
+        let missing = [Add, EditData, LiveAdds, LiveCapture, PastAdds, Replay, Requeue, RunSchedule, Schedules];
         missing.into_iter().fold(Capabilities::all(), |all, missing| all.without(missing, NOT_THROUGH_BACKEND))
     }
 
@@ -145,6 +146,14 @@ impl Writer for CoreBackend {
 
     async fn change_targets(&self, targets: &[Target<Job>], change: JobChange) -> Result<Vec<Outcome>> {
         jobs::change(&self.0, targets, change).await
+    }
+
+    async fn flow_jobs(&self, job: &Job) -> Result<Vec<Job>> {
+        flows::read(&self.0, job).await
+    }
+
+    async fn remove_flow(&self, jobs: &[Job]) -> Result<Outcome> {
+        flows::remove(&self.0, jobs).await
     }
 
     async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<()> {

@@ -16,7 +16,14 @@ pub fn statuses(core: &CoreView<'_>, job: &Job) -> Vec<ActionStatus> {
         let reason = refusal(core, action, job);
         ActionStatus { action, allowed: reason.is_none(), reason }
     };
-    [Retry, Promote, Edit, Return, Fail, Remove, Replay].map(status).to_vec()
+    let mut statuses = [Retry, Promote, Edit, Return, Fail, Remove, Replay].map(status).to_vec();
+    if core.engine.is_in_flow(job) {
+        statuses.push(ActionStatus::new(
+            Action::RemoveFlow,
+            job.delivery.as_ref().map(|_| "The job is active.".to_owned()),
+        ));
+    }
+    statuses
 }
 
 /// Returns why the job does not allow the action, or `None` if it does.

@@ -20,7 +20,7 @@ use onceover_inspect_remote::removed_detail;
 use std::cell::Cell;
 
 /// Starts the cursor of a list, or the ID of a job, that goes by an add's sequence number.
-const PREFIX: &str = "removed:";
+pub const PREFIX: &str = "removed:";
 
 /// Returns the query for the jobs that exist. If none of them is listed any more, it only counts them.
 pub fn existing_query(query: &JobsQuery) -> JobsQuery {
@@ -193,15 +193,16 @@ fn row(entry: &AddEntry, facts: &JobFacts<'_>) -> JobRow {
 /// Returns the details of the newest removed job with this ID, or of `removed:SEQ`.
 pub async fn detail(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiError> {
     let missing = job_not_found(&id);
-    let (job, row, options, revision, now) = read_core(broker, move |core| {
+    let (job, row, options, can, revision, now) = read_core(broker, move |core| {
         let entry = find(core, &id)?;
         let row = row(entry, &facts(core, entry, None, None)?);
         let options = entry.decided().map(|record| options(&record.add.spec, entry.key()));
-        Some((entry.recorded_job()?, row, options, core.revision, core.now.0))
+        let can = Vec::from_iter(crate::adds::flow::status(core.add_log, entry.seq));
+        Some((entry.recorded_job()?, row, options, can, core.revision, core.now.0))
     })
     .await?
     .ok_or(missing)?;
-    Ok(JobDetail { revision, ..removed_detail(&job, row, options, now) })
+    Ok(JobDetail { revision, can, ..removed_detail(&job, row, options, now) })
 }
 
 fn find<'a>(core: &'a CoreView<'_>, id: &str) -> Option<&'a AddEntry> {

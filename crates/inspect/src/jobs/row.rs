@@ -16,7 +16,7 @@ use onceover_explain::api::view::{ApiError, JobCounts, JobHolder, JobKey, JobRow
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::job_errors::{finish_time, last_error_message};
 use onceover_explain::query::limits::{PAGE_ROWS_MAX, SEARCH_BYTES_MAX, STORED_READ_BYTES};
-use onceover_explain::rows::job::{Field, JobFacts, count_in_state, parse_filter};
+use onceover_explain::rows::job::{Field, JobFacts, count_in_state, parse_filter, progress_label};
 use onceover_explain::rows::values::{Data, Id, Queue, StoredData};
 use onceover_explain::text::words::{self, backend_state, count};
 use std::cell::{Cell, OnceCell};
@@ -274,6 +274,7 @@ pub fn row(core: &CoreView<'_>, inspector: &KeyInspector<'_>, job: &Job) -> JobR
         attempts_max: Some(job.spec.max_attempts),
         stalls: job.stall_count,
         holder: holder(core, inspector, job),
+        progress: job.delivery.as_ref().and_then(|_| progress_label(&job.progress.to_string())),
         ..facts(job, core.now, None).row(job_key(core, job))
     }
 }

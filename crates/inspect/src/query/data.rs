@@ -32,7 +32,7 @@ pub fn can_replay(entry: &AddEntry, has_full_payload: bool) -> ActionStatus {
         }
         LoggedAdd::Decided(_) => None,
         LoggedAdd::Scripted(_) => {
-            Some("This add was sent by BullMQ or Bull. Replay it in the UI, or with `onceoverd replay`.")
+            Some("This add was sent by BullMQ or Bull. Replay it in the UI, or with `onceoverd replay --add`.")
         }
     };
     ActionStatus { action: Action::Replay, allowed: reason.is_none(), reason: reason.map(str::to_owned) }

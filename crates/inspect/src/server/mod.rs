@@ -187,7 +187,7 @@ impl LocalServer {
         RedisPortView {
             shared: self.broker().redis_address().is_some(),
             port: status.extra_address.map(|address| address.port()),
-            add_options: onceover_inspect_remote::ADD_OPTIONS.map(str::to_owned).to_vec(),
+            add_options: onceover_inspect_remote::add_options(onceover_backend::System::BullMq),
             warning: combine::join_notes(warnings),
             ..RedisPortView::default()
         }

@@ -26,6 +26,7 @@ pub(super) const COMMANDS: &[Command] = &[
     command("pexpireat", -3, Write, |context, args| expire(context, args, 1, 0)),
     command("pexpiretime", 2, Read, |context, args| ttl(context, args, 1, 0)),
     command("pttl", 2, Read, |context, args| ttl(context, args, 1, context.now())),
+    command("randomkey", 1, Read, random_key),
     command("rename", 3, Write, |context, args| rename(context, args, true).map(|_| Reply::OK)),
     command("renamenx", 3, Write, |context, args| rename(context, args, false).map(Reply::flag)),
     command("scan", -2, Read, scan),
@@ -133,6 +134,15 @@ fn copy(context: &mut Context, args: Args) -> Outcome {
 
 fn keys(context: &mut Context, args: Args) -> Outcome {
     Ok(Reply::Array(context.keys().keys().filter(|name| glob::matches(args[1], name)).map(Reply::shared).collect()))
+}
+
+fn random_key(context: &mut Context, _: Args) -> Outcome {
+    let len = context.keys().len();
+    if len == 0 {
+        return Ok(Reply::Nil);
+    }
+    let index = context.random_index(len);
+    Ok(context.keys().get_index(index).map_or(Reply::Nil, |(name, _)| Reply::shared(name)))
 }
 
 fn scan(context: &mut Context, args: Args) -> Outcome {

@@ -4,7 +4,8 @@ use super::Access::{Grow, Read, Write};
 use super::{Args, Command, Outcome, command, pop_count, scan};
 use crate::context::Context;
 use crate::types::{Map, Set};
-use crate::{Bytes, Error, Reply};
+use crate::{Bytes, Error, Reply, number};
+use std::collections::HashSet;
 
 pub(super) const COMMANDS: &[Command] = &[
     command("sadd", -3, Grow, |context, args| {
@@ -25,6 +26,7 @@ pub(super) const COMMANDS: &[Command] = &[
     }),
     command("smove", 4, Write, move_member),
     command("spop", -2, Write, pop),
+    command("srandmember", -2, Read, random_members),
     command("srem", -3, Write, |context, args| {
         context.edit(args[1], |set: &mut Set, log| {
             Ok(Reply::count(args[2..].iter().filter(|member| set.remove(member, log)).count()))
@@ -89,6 +91,37 @@ fn move_member(context: &mut Context, args: Args) -> Outcome {
         context.edit(args[2], |set: &mut Set, log| Ok(set.add(args[3], log)))?;
     }
     Ok(Reply::flag(is_member))
+}
+
+/// Returns distinct members for a positive count, and possibly repeated ones for a negative count.
+fn random_members(context: &mut Context, args: Args) -> Outcome {
+    const REPEATED_MAX: u64 = 1_000_000;
+    if args.len() > 3 {
+        return Err(Error::SYNTAX);
+    }
+    let count = args.get(2).map(|count| number::integer(count)).transpose()?;
+    if count.is_some_and(|count| count < 0 && count.unsigned_abs() > REPEATED_MAX) {
+        return Err(Error::new("ERR value is out of range".to_owned()));
+    }
+    let len = len(context.get(args[1])?);
+    let mut indexes = Vec::new();
+    match count.unwrap_or(-1) {
+        _ if len == 0 => {}
+        count @ ..0 => indexes.extend((count..0).map(|_| context.random_index(len))),
+        count => {
+            // Floyd's algorithm picks distinct indexes without listing all of them.
+            let mut picked = HashSet::new();
+            for last in len.saturating_sub(usize::try_from(count).unwrap_or(len))..len {
+                let index = context.random_index(last + 1);
+                let index = if picked.contains(&index) { last } else { index };
+                picked.insert(index);
+                indexes.push(index);
+            }
+        }
+    }
+    let set: Option<&Set> = context.get(args[1])?;
+    let mut members = indexes.into_iter().filter_map(|index| Some(Reply::shared(set?.members.get_index(index)?.0)));
+    Ok(if count.is_some() { Reply::Array(members.collect()) } else { members.next().unwrap_or(Reply::Nil) })
 }
 
 fn pop(context: &mut Context, args: Args) -> Outcome {

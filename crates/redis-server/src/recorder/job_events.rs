@@ -32,7 +32,9 @@ impl State {
             ("lrem", [_, list, _, id]) if list.ends_with(b":active") => {
                 let due_at =
                     self.script.delayed.take().filter(|(delayed, _)| **delayed == **id).map(|(_, due_at)| due_at);
-                self.push_job_event(db, &list[..list.len() - "active".len()], id, None, JobStep::Requeued { due_at });
+                let step =
+                    if self.client().identity.is_some() { JobStep::Requeued { due_at } } else { JobStep::Returned };
+                self.push_job_event(db, &list[..list.len() - "active".len()], id, None, step);
             }
             ("hincrby", [_, job, b"stc" | b"stalledCounter", _]) => {
                 if let Some(step) = self.requeue_of(|id| job.ends_with(id)) {

@@ -6,6 +6,8 @@ use std::borrow::Cow;
 
 /// The position of the debounce key in the arguments of Bull's script.
 const BULL_KEY_POSITION: usize = 11;
+/// The position of the flag for a flow's parent in the arguments of our own script.
+const OWN_PARENT_POSITION: usize = 20;
 
 pub(super) struct Request<'a> {
     /// Such as `bull:mail:`.
@@ -48,7 +50,7 @@ impl<'a> Request<'a> {
             key: Some(key).filter(|key| !key.is_empty()),
             data,
             options,
-            has_children: false,
+            has_children: args.get(OWN_PARENT_POSITION).is_some_and(|flag| *flag == b"1"),
         })
     }
 

@@ -24,6 +24,8 @@ pub struct Parser {
     expected: Option<usize>,
     /// How much of the request has been read.
     offset: usize,
+    /// The words of an inline request, without their quotes and escapes.
+    unquoted: Vec<u8>,
 }
 
 impl Parser {
@@ -34,7 +36,7 @@ impl Parser {
     /// The request is invalid, or would be longer than `bytes_max`.
     #[expect(clippy::type_complexity, reason = "the words borrow from the input")]
     pub fn parse<'a>(
-        &mut self,
+        &'a mut self,
         input: &'a [u8],
         bytes_max: usize,
     ) -> Result<Option<(Vec<&'a [u8]>, usize)>, ParseError> {
@@ -46,7 +48,8 @@ impl Parser {
         if !is_complete {
             return Ok(None);
         }
-        let words = self.args.drain(..).map(|range| &input[range]).collect();
+        let source = if input[0] == b'*' { input } else { &self.unquoted };
+        let words = self.args.drain(..).map(|range| &source[range]).collect();
         self.args.shrink_to(64);
         self.expected = None;
         Ok(Some((words, std::mem::take(&mut self.offset))))
@@ -99,22 +102,58 @@ impl Parser {
             return if is_full { Err(ParseError::Malformed("too big inline request")) } else { Ok(false) };
         };
         self.offset += found + 1;
-        let (line, mut start) = (&input[..self.offset], 0);
-        for word in line.split(u8::is_ascii_whitespace) {
-            self.args.extend((!word.is_empty()).then_some(start..start + word.len()));
-            start += word.len() + 1;
-        }
-        let word = |index: usize| self.args.get(index).map_or(&[][..], |range| &line[range.clone()]);
-        if word(2).starts_with(b"HTTP/")
-            || word(0).eq_ignore_ascii_case(b"post")
-            || word(0).eq_ignore_ascii_case(b"host:")
+        let line = &input[..self.offset];
+        let mut words = line.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
+        let first = words.next().unwrap_or_default();
+        if words.nth(1).is_some_and(|third| third.starts_with(b"HTTP/"))
+            || first.eq_ignore_ascii_case(b"post")
+            || first.eq_ignore_ascii_case(b"host:")
         {
             return Err(ParseError::Http);
         }
-        if line.iter().any(|byte| matches!(byte, b'"' | b'\'')) {
-            return Err(ParseError::Malformed("quotes are not supported in inline requests"));
+        self.unquoted.clear();
+        let mut rest = line.trim_ascii_start();
+        while !rest.is_empty() {
+            let start = self.unquoted.len();
+            let after =
+                read_word(rest, &mut self.unquoted).ok_or(ParseError::Malformed("unbalanced quotes in request"))?;
+            self.args.push(start..self.unquoted.len());
+            rest = after.trim_ascii_start();
         }
         Ok(true)
+    }
+}
+
+/// Appends the first word of `text` to `word`, and returns what follows it. A quote can start anywhere, but must end the word.
+fn read_word<'a>(mut text: &'a [u8], word: &mut Vec<u8>) -> Option<&'a [u8]> {
+    let digit = |byte: &u8| char::from(*byte).to_digit(16).map(|digit| digit as u8);
+    let mut quote = None;
+    loop {
+        let (byte, rest) = match (quote, text) {
+            (None, [b'"' | b'\'', rest @ ..]) => {
+                quote = Some(text[0]);
+                text = rest;
+                continue;
+            }
+            (None, _) if text.first().is_none_or(u8::is_ascii_whitespace) => return Some(text),
+            (Some(quote), [byte, rest @ ..]) if *byte == quote => {
+                return rest.first().is_none_or(u8::is_ascii_whitespace).then_some(rest);
+            }
+            (Some(b'"'), [b'\\', b'x', high, low, rest @ ..])
+                if high.is_ascii_hexdigit() && low.is_ascii_hexdigit() =>
+            {
+                (digit(high)? << 4 | digit(low)?, rest)
+            }
+            (Some(b'"'), [b'\\', escaped, rest @ ..]) => {
+                let control = b"nrtba".iter().position(|letter| letter == escaped);
+                (control.map_or(*escaped, |index| b"\n\r\t\x08\x07"[index]), rest)
+            }
+            (Some(b'\''), [b'\\', b'\'', rest @ ..]) => (b'\'', rest),
+            (_, [byte, rest @ ..]) => (*byte, rest),
+            (_, []) => return None,
+        };
+        word.push(byte);
+        text = rest;
     }
 }
 

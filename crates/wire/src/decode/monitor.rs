@@ -67,6 +67,7 @@ pub fn adds(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
         ascending: fields.is_set("asc")?,
         system,
         removed: fields.is_set("removed")?,
+        request: fields.is_set("request")?,
         job_id: fields.non_empty_text("jobId")?.map(str::to_owned),
     }))))
 }

@@ -154,6 +154,7 @@ fn deduplication() -> Rows {
                 flag("asc"),
                 field("system", Kind::Choice(Systems::NAMES)),
                 flag("removed"),
+                flag("request"),
                 field("jobId", Kind::Text),
                 field("summary", Kind::Choice(&["queues", "jobIds"])),
             ],

@@ -5,8 +5,8 @@
 use super::{
     AddsQuery, CleanRequest, ConnectionDraft, ExportRequest, GroupPause, HistoryQuery, HotspotsQuery, JobPart,
     JobSelection, JobsQuery, KeyHistoryQuery, KeyRef, KeySelection, KeyTtl, KeysQuery, LimitChange, NewAdd, NewWebhook,
-    OpenConnection, PlaygroundAction, QueueRef, RecentConnection, ReplayJob, ScheduleAct, SchedulesQuery, SetRule,
-    StartRun, WebhookAct, WhatIfQuery,
+    OpenConnection, PlaygroundAction, QueueRef, RecentConnection, ReplayJob, ScheduleAct, ScheduleRef, SchedulesQuery,
+    SetRule, StartRun, WebhookAct, WhatIfQuery,
 };
 use crate::api::scenario::RuleSet;
 use crate::api::view::{Action, AlertCause, ConfigureQueue, ServerFields, SettingChange};
@@ -55,7 +55,7 @@ pub enum QueueQuery {
         #[serde(default)]
         plain: bool,
     },
-    /// Returns a `JobsPreview`. `action` is `retry`, `remove` or `promote`. On the local broker, it can also be `fail`, or
+    /// Returns a `JobsPreview`. `action` is `retry`, `remove`, `promote` or `return`. On the local broker, it can also be `fail`, or
     /// `drain` or `obliterate` for the selection's queue.
     JobsPreview {
         action: Action,
@@ -68,7 +68,15 @@ pub enum QueueQuery {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[cfg_attr(test, ts(optional))]
         data_text: Option<String>,
+        /// For `replay` on a connection, the edited name and options.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(optional))]
+        edited: Option<Box<NewAdd>>,
     },
+    /// Returns the `ChangePreview` of a `removeFlow`.
+    RemoveFlowPreview { id: String },
+    /// Returns the `ChangePreview` of a `runSchedule`.
+    RunSchedulePreview(ScheduleRef),
     /// Returns the `FlowView` of the flow that contains this job.
     Flow { id: String },
     /// Returns a `HistoryView`.
@@ -117,6 +125,16 @@ pub enum QueueAction {
     PromoteJob {
         id: String,
     },
+    /// Moves an active job back to waiting. The local broker refuses this while the job's worker is connected.
+    ReturnJob {
+        id: String,
+    },
+    /// Removes all jobs of the flow that this job belongs to.
+    RemoveFlow {
+        id: String,
+    },
+    /// Adds one job from a schedule's template, without changing its next run.
+    RunSchedule(ScheduleRef),
     /// Applies `retry`, `remove` or `promote` to each job independently.
     BulkJobs {
         action: Action,
@@ -174,6 +192,8 @@ pub enum BrokerQuery {
     Draft { seq: u64 },
     /// Returns the `JobDetail` of a removed job: the newest one with this ID, or for `removed:SEQ` the one that this add created.
     JobRecord { id: String },
+    /// Returns the `ChangePreview` of a `replayFlow`.
+    ReplayFlowPreview { seq: u64 },
     /// Returns the `AttentionView`, most severe first.
     #[serde(rename = "attention")]
     KeyAlerts,
@@ -215,9 +235,9 @@ pub enum BrokerAction {
     FailJob {
         id: String,
     },
-    /// Moves an active job whose worker has disconnected back to waiting.
-    ReturnJob {
-        id: String,
+    /// Sends the adds of the BullMQ flow that this logged add belongs to again.
+    ReplayFlow {
+        seq: u64,
     },
     /// Removes a queue's waiting and delayed jobs.
     DrainQueue(QueueRef),

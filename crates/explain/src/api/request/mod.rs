@@ -31,18 +31,22 @@ pub use lists::{
     KeysQuery, KeysSort, RemovedJobs, SeenTtl,
 };
 pub use rules::{RuleOptions, SetRule, WhatIfQuery};
-pub use schedules::{ScheduleAct, ScheduleVerb, SchedulesQuery, SchedulesSort};
+pub use schedules::{ScheduleAct, ScheduleRef, ScheduleVerb, SchedulesQuery, SchedulesSort};
 pub use webhooks::{NewWebhook, WebhookAct, WebhookVerb};
 
 pub use crate::api::scenario::{Scenario, WorkerAction, WorkerSpec};
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct ReplayJob {
     pub id: String,
     /// A replacement payload, as JSON.
     pub data_text: Option<String>,
+    /// The preview's `original`, after the user has edited it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub edited: Option<Box<NewAdd>>,
     /// Sets `replace`. The value is the preview's `replaceable` job, and no other job is deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase", default)]
 pub struct SchedulesQuery {
-    /// A case-insensitive substring of the schedule's name or queue.
+    /// A case-insensitive substring of the schedule's name, job name or queue.
     pub filter: String,
     pub sort: SchedulesSort,
     /// Reverses the column's default order.
@@ -29,6 +29,13 @@ pub enum SchedulesSort {
     Next,
     /// Most runs first.
     Executions,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub struct ScheduleRef {
+    pub queue: String,
+    pub name: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 use onceover_engine::model::key::DecisionCode;
 use serde::{Deserialize, Serialize};
 
-use super::{ActionStatus, Chip, Fact, JobState, Named, Text};
+use super::{ActionStatus, Chip, Fact, JobState, Named, Text, Trial};
 
 /// A page of the add log, newest first.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -116,12 +116,12 @@ pub struct AddEnd {
     pub is_removed: bool,
 }
 
-/// Adds with the same queue, identity and decision within ten seconds.
+/// Adds with the same queue, identity and decision within ten seconds, or the ticks of one schedule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct AddGroup {
-    /// Identifies the group.
+    /// Identifies the group. For ticks, this is the newest one.
     pub first_seq: u64,
     pub count: u64,
 }
@@ -174,6 +174,10 @@ pub struct AddDetail {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub advice: Option<String>,
+    /// The change that `advice` proposes, if a replay can try it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub trial: Option<Trial>,
     /// Describes what has happened to the job and the key since the add.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]

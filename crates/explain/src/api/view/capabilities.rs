@@ -19,6 +19,10 @@ pub struct CapabilitiesView {
     pub restore: Support,
     pub change_jobs: Support,
     pub remove_completed: Support,
+    /// Moving an active job back to waiting.
+    pub requeue: Support,
+    pub remove_flow: Support,
+    pub run_schedule: Support,
     pub replay: Support,
     /// Sending new adds from the composer.
     pub add_jobs: Support,
@@ -35,7 +39,7 @@ pub struct CapabilitiesView {
     pub key_alerts: Support,
     /// Per-second metrics and the oldest waiting job.
     pub queue_details: Support,
-    /// The number of runs of a schedule, and the result of the last one.
+    /// The result of the last run of a schedule.
     pub schedule_runs: Support,
     /// Deduplication rules and their simulation.
     pub rules: Support,
@@ -50,9 +54,9 @@ pub struct CapabilitiesView {
     pub load_runs: Support,
     /// Changing a key's TTL.
     pub key_ttl: Support,
-    /// Failing a job, and moving an active one back to waiting.
+    /// Failing a job.
     pub fail_jobs: Support,
-    /// Running and deleting schedules.
+    /// Deleting schedules.
     pub change_schedules: Support,
     pub webhooks: Support,
     /// The broker's settings and its database.
@@ -85,6 +89,9 @@ impl From<Capabilities> for CapabilitiesView {
             restore: declared(Capability::Restore),
             change_jobs: declared(Capability::ChangeJobs),
             remove_completed: declared(Capability::RemoveCompleted),
+            requeue: declared(Capability::Requeue),
+            remove_flow: declared(Capability::RemoveFlow),
+            run_schedule: declared(Capability::RunSchedule),
             replay: declared(Capability::Replay),
             add_jobs: declared(Capability::Add),
             pause: declared(Capability::Pause),
@@ -94,7 +101,7 @@ impl From<Capabilities> for CapabilitiesView {
             add_log: local_only("The complete add log is"),
             key_alerts: local_only("Key alerts are"),
             queue_details: local_only("Per-second metrics are"),
-            schedule_runs: local_only("The runs of a schedule are"),
+            schedule_runs: local_only("The results of a schedule's runs are"),
             rules: local_only("The Rules screen is"),
             clients: local_only("The list of clients is"),
             drain: local_only("Draining a queue is"),
@@ -103,7 +110,7 @@ impl From<Capabilities> for CapabilitiesView {
             queue_settings: local_only("Queue settings are"),
             load_runs: local_only("Repeating an add is"),
             key_ttl: local_only("Changing a TTL is"),
-            fail_jobs: local_only("Failing or returning a job is"),
+            fail_jobs: local_only("Failing a job is"),
             change_schedules: local_only("Changing a schedule is"),
             webhooks: local_only("Webhooks are"),
             settings: local_only("Broker settings are"),

@@ -134,3 +134,23 @@ pub struct ExportChunk {
     /// The cursor of the next chunk, or absent after the last one.
     pub next: Option<u64>,
 }
+
+/// A change to an add's options that some advice proposes. An absent field stays as it is.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(optional_fields))]
+#[serde(rename_all = "camelCase", default)]
+pub struct Trial {
+    /// Removes the job ID, and uses it as the key if the add has none.
+    pub prefers_key: bool,
+    /// 0 removes the TTL.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ttl_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub extend: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replace: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keep_last_if_active: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub delay_ms: Option<u64>,
+}

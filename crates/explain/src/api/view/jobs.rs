@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{ActionStatus, BlockingKey, Chip, JobState, LifeSpan, Named, Strategy, Text};
-use crate::api::request::JobPart;
+use crate::api::request::{JobPart, NewAdd};
 
 /// A page of jobs. Processing order is by state and then by queue: active, ready (next to run first), delayed (soonest first),
 /// waiting for children, failed and completed (newest first).
@@ -109,6 +109,10 @@ pub struct JobRow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub disconnected_at: Option<i64>,
+    /// The progress that an active job has reported, such as `42%`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub progress: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -314,11 +318,26 @@ pub struct JobsPreview {
     pub prediction: Option<ReplayPrediction>,
 }
 
-/// What a replay would do now.
+/// The preview of a change to a flow or a schedule.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
+pub struct ChangePreview {
+    /// What the change does.
+    pub text: String,
+    /// The work that it deletes or repeats.
+    pub warning: Option<String>,
+    /// The confirmation sends this back.
+    pub plan: Option<String>,
+}
+
+/// What a replay would do now.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
 pub struct ReplayPrediction {
+    /// The original name, job ID, delay, key and deduplication options.
+    pub original: Box<NewAdd>,
     pub why: String,
     pub headline: String,
     pub reason: String,

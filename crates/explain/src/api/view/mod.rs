@@ -37,7 +37,7 @@ pub use alerts::{
 };
 pub use capabilities::{CapabilitiesView, Support};
 pub use clean::{CleanPreview, CleanableState};
-pub use compose::{BlockingKey, DraftView, DryRun, ExportChunk, ParsedAdd, RunProgress, RunView};
+pub use compose::{BlockingKey, DraftView, DryRun, ExportChunk, ParsedAdd, RunProgress, RunView, Trial};
 pub use connections::{
     CaptureStatus, ConnectionList, ConnectionOpened, ConnectionProblem, ConnectionView, ConnectionsView,
     IncompleteList, KeyScan, ParsedAddress, PollResult, StuckKeys,
@@ -45,8 +45,8 @@ pub use connections::{
 pub use flow::{FlowJob, FlowView, LifeSpan};
 pub use history::{DuplicatedKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};
 pub use jobs::{
-    BlockingJob, Family, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage, JobsPreview, LogLine,
-    NotLoaded, Relative, Removal, ReplayPrediction, SearchMatch, TimeEntry, TimelineEntry,
+    BlockingJob, ChangePreview, Family, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage,
+    JobsPreview, LogLine, NotLoaded, Relative, Removal, ReplayPrediction, SearchMatch, TimeEntry, TimelineEntry,
 };
 pub use keys::{
     KeyAlert, KeyAlertCode, KeyAlertGroup, KeyAlertsView, KeyCounts, KeyDetail, KeyGroup, KeyKind, KeyRow, KeyWorker,
@@ -107,6 +107,7 @@ pub enum Reply {
     Text(Text),
     Settings(Box<SettingsView>),
     JobsPreview(JobsPreview),
+    ChangePreview(ChangePreview),
     KeysPreview(KeysPreview),
     Attention(KeyAlertsView),
     RulePreview(RulePreview),
@@ -246,6 +247,13 @@ pub struct ActionStatus {
     pub reason: Option<String>,
 }
 
+impl ActionStatus {
+    #[must_use]
+    pub fn new(action: Action, refusal: Option<String>) -> ActionStatus {
+        ActionStatus { action, allowed: refusal.is_none(), reason: refusal }
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
@@ -267,6 +275,8 @@ pub enum Action {
     Drain,
     Clean,
     Obliterate,
+    RemoveFlow,
+    ReplayFlow,
 }
 
 /// Notifies the UI that something has changed. Sent at most ten times per second.

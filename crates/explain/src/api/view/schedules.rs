@@ -41,10 +41,17 @@ pub struct ScheduleRow {
     /// The next run or, after the last run, when the schedule will be removed.
     pub next_run: i64,
     pub executions: u64,
+    /// Whether `executions` is a placeholder, because the server does not show it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub executions_unknown: bool,
+    /// The part of the ID that the jobs of a BullMQ or Bull schedule share.
+    #[serde(skip)]
+    pub job_id_stem: Option<String>,
     /// The maximum number of runs.
     pub limit: Option<u64>,
     pub finished: bool,
-    /// When the schedule was last due.
+    /// When the schedule was last due, or for BullMQ and Bull when its last run started.
     pub last_at: Option<i64>,
     /// Describes the result of the last run.
     pub last: String,

@@ -111,6 +111,10 @@ pub enum FixAction {
 pub struct Prevention {
     pub text: String,
     pub code: String,
+    /// The change as a replay can try it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub trial: Option<super::Trial>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,6 +7,9 @@ use onceover_engine::model::key::DecisionCode;
 /// Returns the decision as a sentence.
 pub fn predicted_headline(prediction: &Prediction) -> &'static str {
     let owner = prediction.held.as_ref().and_then(|key| key.owner.as_ref());
+    let dedup = prediction.add.dedup;
+    let is_rescheduling =
+        dedup.reschedule && !dedup.replace && owner.is_some_and(|owner| owner.state == JobState::Delayed);
     match prediction.decision {
         DecisionCode::Replaced => "This add will replace the job that holds the key.",
         DecisionCode::Moved => "This add will create a job and take over the key. Both jobs may run at the same time.",
@@ -14,10 +17,16 @@ pub fn predicted_headline(prediction: &Prediction) -> &'static str {
         DecisionCode::NextHeld | DecisionCode::NextUpdated => {
             "This add will be deferred until the job that holds the key finishes."
         }
+        DecisionCode::Extended if is_rescheduling => {
+            "This add will be deduplicated, and will reset the key's TTL and the delay of its job."
+        }
         DecisionCode::Extended => "This add will be deduplicated, and will reset the key's TTL.",
         DecisionCode::RejectedExtend => "This add will be rejected, and will reset the key's TTL.",
         DecisionCode::RejectedDependents => {
             "This add will be rejected, because other jobs depend on the job that it would replace."
+        }
+        DecisionCode::ExistingKey if is_rescheduling => {
+            "This add will be deduplicated, and will restart the delay of the job that holds the key."
         }
         DecisionCode::ExistingKey
             if prediction.add.dedup.replace && owner.is_some_and(|owner| owner.state != JobState::Delayed) =>
@@ -37,7 +46,7 @@ pub fn predicted_reason(prediction: &Prediction) -> String {
         let origin = if has_rule_key { "The key comes from the queue's rule. " } else { "" };
         let gains_ttl = prediction.decision == DecisionCode::Extended && held.ttl_ms.is_none();
         let ttl = if gains_ttl {
-            " The add gives the key a TTL, so the key can then expire before that job finishes."
+            " The add gives the key a TTL, so the key can then expire before that job finishes, or outlast it."
         } else {
             ""
         };

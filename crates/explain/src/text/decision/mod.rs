@@ -14,7 +14,7 @@ mod remote;
 mod steps;
 mod warnings;
 
-pub use advice::advice;
+pub use advice::{advice, advised_trial};
 pub use details::{facts, key_states, predicted_facts, steps, warns};
 pub use explanation::Explanation;
 pub use forecast::{predicted_headline, predicted_reason, predicted_sentences};

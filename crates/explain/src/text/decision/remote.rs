@@ -2,7 +2,7 @@
 
 use crate::api::view::Chip;
 use crate::text::decision::reasons::{identity, late_note, reasons, ttl_left};
-use crate::text::decision::warnings::unknown_options;
+use crate::text::decision::warnings::{discarded_options, unknown_options};
 use crate::text::decision::{Explanation, phrases};
 use crate::text::key::{blocking_holder, millis};
 use crate::text::notes::{ROUNDING_ADVICE, field_or_payload, rule_not_applied};
@@ -66,14 +66,19 @@ pub fn full_sentence(add: &Add) -> String {
     let is_rejected = decision_code(&add.decision).map(chip) == Some(Chip::Rejected);
     let id =
         add.requested_id.as_deref().filter(|_| is_rejected).map(|id| format!("The requested job ID was {}.", code(id)));
-    let notes = id.into_iter().chain(unknown_options(add).filter(|_| add.explanation.is_none())).chain(late);
+    let notes = id.into_iter().chain(option_notes(add)).chain(late);
     notes.fold(remote_sentence(add), |text, note| format!("{text} {note}"))
+}
+
+fn option_notes(add: &Add) -> impl Iterator<Item = String> {
+    let unknown = unknown_options(add).filter(|_| add.explanation.is_none());
+    unknown.into_iter().chain(discarded_options(add).map(|fact| fact.text))
 }
 
 /// Describes one of the recent adds of a key. The newest gets advice, unless [`super::late_summary`] gives it.
 pub fn recent_sentence(add: &Add, is_newest: bool) -> String {
     let advice = super::advice(add).filter(|_| is_newest && add.is_dropped() && add.is_late() == Some(false));
-    let notes = unknown_options(add).filter(|_| add.explanation.is_none()).into_iter().chain(advice);
+    let notes = option_notes(add).chain(advice);
     notes.fold(remote_sentence(add), |text, note| format!("{text} {note}"))
 }
 

@@ -62,12 +62,7 @@ pub fn traced_facts(add: &Add) -> Vec<Fact> {
     let (job, past) = (code(add.job.as_deref().unwrap_or_default()), Tense::Past);
     let mut facts = Vec::from_iter(add.is_payload_discarded.then(|| payload_discarded(&job, past)));
     facts.extend(unknown_options(add).map(|text| warning("unknown option", text)));
-    if let Some(options) = &add.trace.options {
-        let is_applied = |name: &str| name == "delay" && is_rescheduled(add);
-        let names: Vec<String> =
-            options.discarded.iter().filter(|name| !is_applied(name)).map(|name| code(name)).collect();
-        facts.extend((!names.is_empty()).then(|| options_discarded(&job, &names, past)));
-    }
+    facts.extend(discarded_options(add));
     if let Some((key, id)) = add.key.as_ref().zip(add.requested_id.as_ref()).filter(|_| add.is_dropped()) {
         facts.push(if add.decision == Decision::ExistingJobId {
             key_not_taken(key, past)
@@ -82,6 +77,14 @@ pub fn traced_facts(add: &Add) -> Vec<Fact> {
     facts.extend(overwritten(add));
     facts.extend(shared_notes(add));
     facts
+}
+
+/// Names the options of a duplicate that differ from the existing job's, and had no effect.
+pub(super) fn discarded_options(add: &Add) -> Option<Fact> {
+    let is_applied = |name: &str| name == "delay" && is_rescheduled(add);
+    let discarded = add.trace.options.as_ref()?.discarded.iter().filter(|name| !is_applied(name));
+    let names: Vec<String> = discarded.map(|name| code(name)).collect();
+    (!names.is_empty()).then(|| options_discarded(&code(add.job.as_deref().unwrap_or_default()), &names, Tense::Past))
 }
 
 /// Explains that the queue's counter has reached a custom ID.

@@ -202,10 +202,9 @@ fn retention_sentence(owner: &Owner, retention: Retention, system: &str) -> Stri
         JobState::Failed => ("removeOnFail", "fails"),
         _ => ("removeOnComplete", "completes"),
     };
-    let limit = match retention {
-        Retention::AgeMs(ms) => format!("sets an age of {}", duration(millis(ms))),
-        Retention::Count(jobs) => format!("keeps the newest {}", plural(jobs, "job")),
-    };
+    let age = retention.age_ms.map(|ms| format!("sets an age of {}", duration(millis(ms))));
+    let count = retention.count.map(|jobs| format!("keeps the newest {}", plural(jobs, "job")));
+    let limit = Vec::from_iter(age.into_iter().chain(count)).join(" and ");
     format!("Its `{option}` {limit}, but {system} applies that only when another job in the queue {verb}.")
 }
 

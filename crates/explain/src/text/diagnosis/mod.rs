@@ -97,6 +97,7 @@ pub fn collision(text: &str, job: &Key, context: Context<'_>) -> Diagnosis {
         removal.effect = fixes::removal_effect(owner, "key");
     }
     let prevention = Prevention {
+        trial: None,
         text: "Do not start a job ID with `de:`.".to_owned(),
         code: format!("jobId: {}", serde_json::Value::from(job.key.replace(':', "-"))),
     };

@@ -1,6 +1,6 @@
 //! Lists the one-line changes that keep a key or job ID from blocking adds again, in the terms of the system in use.
 
-use crate::api::view::{BlockKind, Diagnosis, Prevention};
+use crate::api::view::{BlockKind, Diagnosis, Prevention, Trial};
 use crate::text::versions;
 use onceover_backend::trace::Feature;
 use onceover_backend::{Add, Assumption, Blocker, JobState, Key, KeyKind, Owner, StuckReason, System};
@@ -16,6 +16,14 @@ pub fn list(key: &Key, system: System) -> Vec<Prevention> {
         Some(StuckReason::Retained) => retained(owner, system),
         None if key.kind == KeyKind::JobId && owner.state == JobState::Completed => retained(owner, system),
         None if key.may_be_renewed => renewed(key, system),
+        None if key.kind == KeyKind::JobId
+            && owner.state == JobState::Delayed
+            && system == System::BullMq
+            && !key.is_generated_id
+            && !key.key.starts_with("repeat:") =>
+        {
+            vec![move_job()]
+        }
         None => Vec::new(),
     }
 }
@@ -46,7 +54,26 @@ pub fn advise_on_payloads(diagnosis: &mut Diagnosis, adds: &[Add]) {
 }
 
 fn change(text: impl Into<String>, code: impl Into<String>) -> Prevention {
-    Prevention { text: text.into(), code: code.into() }
+    Prevention { text: text.into(), code: code.into(), trial: None }
+}
+
+const USE_KEY: Trial =
+    Trial { prefers_key: true, ttl_ms: None, extend: None, replace: None, keep_last_if_active: None, delay_ms: None };
+const WITH_TTL: Trial = Trial { ttl_ms: Some(3_600_000), ..USE_KEY };
+const KEEP_LAST: Trial = Trial { ttl_ms: Some(0), extend: Some(false), keep_last_if_active: Some(true), ..USE_KEY };
+
+impl Prevention {
+    fn with(self, trial: Trial) -> Prevention {
+        Prevention { trial: Some(trial), ..self }
+    }
+}
+
+/// Advises on adds that were meant to move a delayed job.
+fn move_job() -> Prevention {
+    let text = "If a later add should change this job's delay or payload, use a key with `replace` instead of `jobId`. To move only this job, call `job.changeDelay`.";
+    let version = versions::required(System::BullMq, Feature::Replace).unwrap_or_default();
+    change(format!("{text} `replace` needs {version}."), "deduplication: { id, replace: true }")
+        .with(Trial { replace: Some(true), ..USE_KEY })
 }
 
 /// Returns the name of the job option that sets a key.
@@ -61,6 +88,7 @@ fn add_ttl(system: System) -> Prevention {
         format!("{text}{}{older}", versions::needs(system, Feature::Key)),
         format!("{}: {{ id, ttl: 3_600_000 }}", key_option(system)),
     )
+    .with(WITH_TTL)
 }
 
 fn retained(owner: &Owner, system: System) -> Vec<Prevention> {
@@ -70,12 +98,13 @@ fn retained(owner: &Owner, system: System) -> Vec<Prevention> {
     let use_key = change(
         format!("Use a key instead of `jobId`. A key without a TTL is released when its job finishes. {COST}{version}"),
         format!("{}: {{ id }}", key_option(system)),
-    );
+    )
+    .with(USE_KEY);
     let keep_last = (system == System::BullMq).then(|| {
         let text = "To run again after an add that arrives while the job runs, defer that add.";
         let cost = "Only the last such add is kept, and one that arrives while the job waits is still discarded.";
         let version = versions::needs(system, Feature::KeepLast);
-        change(format!("{text} {cost}{version}"), "deduplication: { id, keepLastIfActive: true }")
+        change(format!("{text} {cost}{version}"), "deduplication: { id, keepLastIfActive: true }").with(KEEP_LAST)
     });
     let with_keys = |remove| [remove, use_key].into_iter().chain(keep_last).collect();
     match owner.state {
@@ -86,10 +115,15 @@ fn retained(owner: &Owner, system: System) -> Vec<Prevention> {
         JobState::Completed => {
             with_keys(change(format!("Remove completed jobs, which frees their IDs. {COST}"), "removeOnComplete: true"))
         }
-        _ => vec![change(
-            format!("Use a key with a TTL instead of `jobId`. The key expires whatever happens to its job.{version}"),
-            add_ttl(system).code,
-        )],
+        _ => vec![
+            change(
+                format!(
+                    "Use a key with a TTL instead of `jobId`. The key expires whatever happens to its job.{version}"
+                ),
+                add_ttl(system).code,
+            )
+            .with(WITH_TTL),
+        ],
     }
 }
 
@@ -97,7 +131,7 @@ fn stray(key: &Key, owner: &Owner, system: System) -> Vec<Prevention> {
     // BullMQ ignores the TTL of such a key. A duplicate with these options also removes the TTL that the owner gave the key.
     if owner.dedup.is_some_and(|dedup| dedup.keep_last || (system == System::BullMq && dedup.ttl_ms.is_some())) {
         let text = "Do not combine `keepLastIfActive` with `ttl` and `extend`. Such an add makes a finished job's key permanent.";
-        return vec![change(text, "deduplication: { id, keepLastIfActive: true }")];
+        return vec![change(text, "deduplication: { id, keepLastIfActive: true }").with(KEEP_LAST)];
     }
     let mut changes = vec![add_ttl(system)];
     // A queue without a version may not use the npm package.
@@ -115,7 +149,8 @@ fn renewed(key: &Key, system: System) -> Vec<Prevention> {
         true => {
             change("Turn off `extend` in the queue's rule, so that duplicates do not reset the TTL.", "extend: false")
         }
-        false => change("Remove `extend`, so that duplicates do not reset the TTL.", "deduplication: { id, ttl }"),
+        false => change("Remove `extend`, so that duplicates do not reset the TTL.", "deduplication: { id, ttl }")
+            .with(Trial { extend: Some(false), ..Trial::default() }),
     };
     let text = "Start the broker with this flag, so that a key is released when its job finishes. In the desktop app, this is \"When to release keys that have a TTL\" in Settings.";
     let setting = (system == System::Onceover).then(|| change(text, "--dedup-window until-done"));

@@ -1,0 +1,69 @@
+//! Handles the UI's requests to remove a flow.
+
+use crate::ui::{Applied, RowSource, failed_change};
+use onceover_backend::{self as backend, Capability, JobState, Plan, RemoveFlow, join_list};
+use onceover_explain::api::result::{Outcome, done, not_found, refused};
+use onceover_explain::api::view::{Action, ApiError, ChangePreview, RefusalCode};
+use onceover_explain::query::plan_store::Subject;
+use onceover_explain::text::plan::joined;
+use onceover_explain::text::words::{code, count, plural};
+use std::collections::BTreeMap;
+
+pub async fn preview(source: &dyn RowSource, id: String) -> Result<ChangePreview, ApiError> {
+    let plan = plan(source, &id).await?;
+    let mut counts: BTreeMap<JobState, u64> = BTreeMap::new();
+    for job in &plan.jobs {
+        *counts.entry(job.state).or_default() += 1;
+    }
+    let states = counts.iter().map(|(state, jobs)| format!("{} {}", count(*jobs), adjective(*state)));
+    let keys = match source.count_owners(plan.jobs.iter().collect()).await? {
+        0 => String::new(),
+        keys => format!(" {} will be released.", plural(keys, "key")),
+    };
+    let deferred = plan.with_deferred_add.iter().map(|id| {
+        format!("Job {} has a deferred add, which has not run and will be deleted too.", source.job_label(id))
+    });
+    let total = plan.jobs.len();
+    Ok(ChangePreview {
+        text: format!(
+            "The flow has {}: {}. All will be deleted, with their payloads, results and logs.{keys} This cannot be undone.",
+            plural(total as u64, "job"),
+            join_list(states, "and")
+        ),
+        warning: joined(deferred),
+        plan: Some(source.plans().flows.insert(Subject::job(Action::RemoveFlow, &id), total, plan)),
+    })
+}
+
+fn adjective(state: JobState) -> &'static str {
+    match state {
+        JobState::WaitingChildren => "waiting for children",
+        JobState::InNoList => "in no list",
+        state => state.as_str(),
+    }
+}
+
+pub async fn remove(source: &dyn RowSource, plan_id: Option<&str>, id: String) -> Outcome {
+    // The plan remains available until changes are allowed.
+    source.backend().check_write(Capability::RemoveFlow)?;
+    let plan = match source.plans().flows.take(plan_id, &Subject::job(Action::RemoveFlow, &id))? {
+        Some(plan) => plan,
+        None => plan(source, &id).await?,
+    };
+    let jobs = plan.jobs.clone();
+    Ok(match source.backend().remove_flow(plan).await {
+        Ok(backend::Outcome::Applied) => {
+            source.refresh(Applied::Jobs(&jobs)).await;
+            done(format!("Removed the flow, with {}.", plural(jobs.len() as u64, "job")))
+        }
+        Ok(backend::Outcome::Refused(reason)) => refused(RefusalCode::NotPossible, reason),
+        Ok(_) => refused(RefusalCode::Changed, "The flow changed after the preview. Nothing was changed.".to_owned()),
+        Err(error) => return failed_change(error.into()),
+    })
+}
+
+async fn plan(source: &dyn RowSource, id: &str) -> Result<Plan<RemoveFlow>, ApiError> {
+    let found = source.find_jobs(vec![id.to_owned()], true).await?.jobs.pop();
+    let job = found.ok_or_else(|| not_found(format!("Job {} no longer exists.", code(id))))?;
+    Ok(source.backend().plan_flow_removal(&job).await?)
+}

@@ -1,0 +1,132 @@
+//! Plans and applies the changes to a whole flow.
+
+use crate::{
+    Add, AddKey, AddResult, Backend, Capability, Change, Consequence, Error, ErrorKind, Guarded, Job, JobAction,
+    JobChange, JobState, KeyKind, Outcome, Plan, QueueName, Refusal, Result,
+};
+use std::collections::HashSet;
+
+/// The most jobs of a flow that can be removed or replayed. Either happens in one step, which blocks the server.
+pub const FLOW_JOBS_MAX: usize = 1_000;
+
+/// Only [`Guarded::plan_flow_removal`] creates one.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct RemoveFlow {
+    /// Parents first.
+    pub jobs: Vec<Job>,
+    /// The IDs of the jobs whose deferred add is deleted with them.
+    pub with_deferred_add: Vec<String>,
+}
+
+/// Only [`Guarded::plan_flow_replay`] creates one.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct ReplayFlow {
+    /// Parents first.
+    pub adds: Vec<Add>,
+}
+
+impl Change for RemoveFlow {
+    fn queue(&self) -> Option<&QueueName> {
+        self.jobs.first().map(|job| &job.queue)
+    }
+}
+
+impl Change for ReplayFlow {
+    fn queue(&self) -> Option<&QueueName> {
+        self.adds.first().map(|add| &add.queue)
+    }
+}
+
+impl Error {
+    pub fn flow_too_large() -> Error {
+        refusal(format!("The flow has more than {FLOW_JOBS_MAX} jobs, which is the limit for this action."))
+    }
+}
+
+fn refusal(message: String) -> Error {
+    Error::new(ErrorKind::Forbidden, message)
+}
+
+impl Guarded {
+    /// Plans to remove the whole flow that a job belongs to. Fails if one of its jobs cannot be removed.
+    pub async fn plan_flow_removal(&self, job: &Job) -> Result<Plan<RemoveFlow>> {
+        self.capabilities().require(Capability::RemoveFlow)?;
+        let jobs = self.read(self.backend.flow_jobs(job)).await?;
+        let with_deferred_add = self.check_flow_removal(&jobs).await?;
+        Ok(self.plan(RemoveFlow { jobs, with_deferred_add }))
+    }
+
+    pub async fn remove_flow(&self, plan: Plan<RemoveFlow>) -> Result<Outcome> {
+        let RemoveFlow { jobs, with_deferred_add } = self.open(plan, Capability::RemoveFlow).await?;
+        if !self.check_flow_removal(&jobs).await?.iter().all(|id| with_deferred_add.contains(id)) {
+            return Ok(Outcome::Stale);
+        }
+        self.write_one(Capability::RemoveFlow, self.backend.remove_flow(&jobs)).await
+    }
+
+    /// Returns the IDs of the jobs that have a deferred add.
+    async fn check_flow_removal(&self, jobs: &[Job]) -> Result<Vec<String>> {
+        let all_links = self.job_links(jobs, &[JobAction::Change(JobChange::Remove)]).await?;
+        let mut with_deferred_add = Vec::new();
+        for (job, links) in jobs.iter().zip(all_links) {
+            if job.state == JobState::Active {
+                return Err(refusal(format!("Job `{}` of the flow is active. Wait for it to finish.", job.id)));
+            }
+            if job.state.is_unfinished() && links.is_in_group {
+                return Err(Refusal::InGroup.into());
+            }
+            if job.state.is_unfinished() && (links.is_next_run || links.consequences.contains(&Consequence::EndsSeries))
+            {
+                return Err(refusal(format!("Job `{}` of the flow is the next run of a schedule.", job.id)));
+            }
+            if links.consequences.contains(&Consequence::DeletesDeferredAdd) {
+                with_deferred_add.push(job.id.clone());
+            }
+        }
+        Ok(with_deferred_add)
+    }
+
+    /// Plans to send the recorded adds of a flow again. Fails unless each would create a job, because a flow cannot lack one.
+    pub async fn plan_flow_replay(&self, adds: Vec<Add>) -> Result<Plan<ReplayFlow>> {
+        self.capabilities().require(Capability::Replay)?;
+        self.check_flow_replay(&adds).await?;
+        Ok(self.plan(ReplayFlow { adds }))
+    }
+
+    pub async fn replay_flow(&self, plan: Plan<ReplayFlow>) -> Result<Vec<AddResult>> {
+        let ReplayFlow { adds } = self.open(plan, Capability::Replay).await?;
+        self.check_flow_replay(&adds).await?;
+        self.write_one(Capability::Replay, self.backend.replay_flow(&adds)).await
+    }
+
+    async fn check_flow_replay(&self, adds: &[Add]) -> Result<()> {
+        let mut taken = HashSet::new();
+        for add in adds {
+            let links = add.links.as_deref().ok_or(Refusal::NotRecorded)?;
+            if links.is_in_group {
+                return Err(Refusal::InGroup.into());
+            }
+            for (kind, name) in [(KeyKind::JobId, &add.requested_id), (KeyKind::Key, &add.key)] {
+                if let Some(name) = name
+                    && !taken.insert((&add.queue, kind, name))
+                {
+                    return Err(refusal(format!("The flow uses `{name}` for several jobs, so it cannot be replayed.")));
+                }
+            }
+            let key = AddKey { key: add.key.clone(), dedup: links.dedup, is_from_rule: false };
+            let prediction = self.predict_add(&add.queue.to_string(), add.requested_id.as_deref(), key).await?;
+            if let Some(held) = prediction.held {
+                let name = &held.key;
+                return Err(refusal(match held.kind {
+                    KeyKind::JobId => {
+                        format!("The flow's job ID `{name}` is still in use. Remove that job or its flow first.")
+                    }
+                    KeyKind::Key => format!("The flow's key `{name}` is still held. Release it first."),
+                }));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,46 @@
+-- Removes all jobs of a flow with their deduplication keys, or none of them. The root's `job.remove()` has the same result.
+-- KEYS: the prefix of the root's queue. BullMQ requires all queues of a flow to be in one cluster slot.
+-- ARGV: list entries to search from each end, then the prefix and the planned job for each job, parents first
+-- Returns 'applied', 'stale' or the name of a refusal.
+local depth, jobs, planned = tonumber(ARGV[1]), {}, {}
+for first = 2, #ARGV, 6 do
+  local job = planned_job(first + 1)
+  job.base, job.hash = ARGV[first], ARGV[first] .. job.id
+  table.insert(jobs, job)
+  planned[job.hash] = true
+end
+
+local function is_unplanned(hash)
+  return hash and not planned[hash] and redis.call('EXISTS', hash) == 1
+end
+
+for _, job in ipairs(jobs) do
+  local refusal
+  refusal, job.from, job.direction = removal_refusal(job.base, job, depth)
+  if refusal then return refusal end
+  local fields = redis.call('HMGET', job.hash, 'parentKey', 'deid')
+  if is_unplanned(fields[1]) then return 'stale' end
+  job.key = fields[2] and redis.call('GET', job.base .. 'de:' .. fields[2]) == job.id and fields[2]
+  -- A child that was added after the preview is among these, unless it has already finished.
+  if redis.call('SCARD', job.hash .. ':dependencies') > 2 * #jobs + 1000 then return 'stale' end
+  for _, child in ipairs(redis.call('SMEMBERS', job.hash .. ':dependencies')) do
+    if is_unplanned(child) then return 'stale' end
+  end
+end
+local denied = denial(KEYS[1] .. 'meta', 'DEL XADD LREM ZREM')
+if denied then return denied end
+
+for index = #jobs, 1, -1 do
+  local job = jobs[index]
+  local base, hash = job.base, job.hash
+  redis.call('DEL', hash, hash .. ':logs', hash .. ':dependencies', hash .. ':processed', hash .. ':failed', hash .. ':unsuccessful')
+  if job.direction then
+    redis.call('LREM', base .. job.from, job.direction, job.id)
+  elseif job.from then
+    redis.call('ZREM', base .. job.from, job.id)
+  end
+  if job.key then redis.call('DEL', base .. 'de:' .. job.key, base .. 'dn:' .. job.key) end
+  local max_events = redis.call('HMGET', base .. 'meta', 'opts.maxLenEvents')[1] or 10000
+  redis.call('XADD', base .. 'events', 'MAXLEN', '~', max_events, '*', 'event', 'removed', 'jobId', job.id, 'prev', job.from or 'unknown')
+end
+return 'applied'

@@ -1,0 +1,80 @@
+"""A BullMQ developer's everyday actions in the UI. `tests/actions` checks what each does to the data."""
+from types import SimpleNamespace
+
+import pytest
+from playwright.sync_api import expect
+
+from attach.servers import Program
+from kit.assertions import same, until
+
+
+def start(page):
+    return Program(SimpleNamespace(url=f"redis://127.0.0.1:{page.broker.port}"))
+
+
+@pytest.fixture
+def do(page):
+    with start(page) as program:
+        yield lambda action, queue="mail", **fields: program.ask(action, "bullmq6", "bull", queue, **fields)
+
+
+def test_run_a_schedule_and_requeue_its_job(page, do):
+    do("schedule", id="report", repeat={"pattern": "0 0 1 1 *"})
+    page.show("jobs")
+    page.at("jobs.row").click(button="right")
+    page.at("jobs.menu.unavailable").click()
+    expect(page.at("jobs.menu.unavailable.promote")).to_contain_text("Schedules screen")
+    page.page.keyboard.press("Escape")
+    page.show("schedules")
+    expect(page.at("schedules.row")).to_contain_text("nightly")
+    page.at("schedules.row").click(button="right")
+    page.at("schedules.menu.run").click()
+    page.at("schedules.run.dialog.confirm").click()
+    with start(page) as worker:
+        job = until("the job is added", lambda: worker.ask("take", "bullmq6", "bull", "mail"))
+        do("progress", id=job, value=40)
+    page.show("jobs")
+    expect(page.at("jobs.row", state="active")).to_contain_text("40%")
+    page.at("jobs.row", state="active").click()
+    expect(page.at("jobs.name")).to_have_text("nightly")
+    page.at("jobs.return").click()
+    page.at("jobs.return.confirm").click()
+    until("the job waits", lambda: do("state", id=job) == "waiting")
+
+
+def test_remove_and_replay_a_flow(page, do):
+    root = do("flow", tree={"name": "order", "queueName": "mail", "children": [{"name": "charge", "queueName": "parts"}]})
+    do("fail", "parts", id=do("take", "parts"))
+    page.show("jobs")
+    page.at("jobs.row", state="failed").click(button="right")
+    page.at("jobs.menu.removeFlow").click()
+    expect(page.at("flow.remove")).to_contain_text("2 jobs")
+    page.at("flow.remove.confirm").click()
+    until("the flow is removed", lambda: do("state", id=root) is None)
+    page.show("adds")
+    page.at("adds.row", seq=2).click()
+    page.at("adds.replayFlow").click()
+    page.at("flow.replay.confirm").click()
+    assert until("the child is added again", lambda: do("take", "parts"))
+
+
+def test_try_advice_and_replay_after_a_release(page, do):
+    job = do("send", options={"deduplication": {"id": "user:1"}, "attempts": 3})
+    do("take")
+    do("send", data={"v": 2}, options={"deduplication": {"id": "user:1"}, "attempts": 3})
+    page.show("adds")
+    page.at("adds.row", seq=2).click()
+    page.at("adds.tryIt").click()
+    expect(page.at("composer.why")).to_contain_text("will be deferred")
+    page.at("composer.send").click()
+    expect(page.at("composer")).to_have_count(0)
+    do("complete", id=job)
+    same(page.broker.rpc({"type": "job", "id": f"mail@bullmq/{do('take')}"})["row"]["attemptsMax"], 3)
+    do("send", data={"v": 3}, options={"deduplication": {"id": "user:1"}})
+    page.show("keys")
+    page.at("keys.row").click(button="right")
+    page.at("keys.menu.release").click()
+    page.at("keys.release.confirm").click()
+    page.page.get_by_role("button", name="Replay…").click()
+    expect(page.at("composer.data")).to_contain_text("3")
+    expect(page.at("composer.why")).to_contain_text("will create a job")

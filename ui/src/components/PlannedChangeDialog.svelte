@@ -1,0 +1,50 @@
+<!-- @component Confirms a change to a flow or a schedule. It opens once its preview has loaded, and applies that preview's plan. -->
+<script lang="ts">
+  import { untrack } from 'svelte';
+  import type { Perform } from '../lib/actions';
+  import { plannedChange, type PlannedChange } from '../lib/plannedChange.svelte';
+  import ConfirmDialog from './ConfirmDialog.svelte';
+  import Sentence from './Sentence.svelte';
+
+  let { pending }: { pending: PlannedChange } = $props();
+
+  const { title, verb, danger, testid, load } = untrack(() => pending);
+  let loaded = $state.raw<Awaited<ReturnType<typeof load>> | null>(null);
+  let refusal = $state<string | null>(null);
+  const preview = $derived(loaded?.[0]);
+
+  async function refresh(): Promise<void> {
+    try {
+      loaded = await load();
+      refusal = null;
+    } catch (reason) {
+      refusal = reason instanceof Error ? reason.message : String(reason);
+    }
+  }
+
+  async function run(send: Perform): Promise<void> {
+    if (loaded) await send({ ...loaded[1], plan: preview?.plan ?? undefined });
+  }
+
+  void refresh();
+</script>
+
+<ConfirmDialog
+  bind:open={() => loaded !== null || refusal !== null, () => (plannedChange.pending = null)}
+  {title}
+  {verb}
+  {danger}
+  {testid}
+  ready={!danger && !refusal && !preview?.warning}
+  off={refusal}
+  {run}
+  {refresh}
+>
+  <div class="vstack">
+    {#if refusal}<p class="warn" data-testid="{testid}.refusal"><Sentence text={refusal} /></p>
+    {:else if preview}
+      <p><Sentence text={preview.text} /></p>
+      {#if preview.warning}<p class="warn"><Sentence text={preview.warning} /></p>{/if}
+    {/if}
+  </div>
+</ConfirmDialog>
