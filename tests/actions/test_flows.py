@@ -116,3 +116,12 @@ def test_replay_needs_free_ids_and_a_whole_flow(place):
     place.do("send")
     child = place.do("send", "parts", options={"parent": {"id": "root", "queue": "bull:mail"}})
     contains(place.refusals(child, "parts")["replayFlow"], "a worker added this job")
+
+
+@on("local bullmq6")
+def test_the_tree_has_removed_children(place):
+    children = [{"name": name, "queueName": "parts", "opts": {"removeOnComplete": True, "removeOnFail": True}} for name in ("good", "bad")]
+    root = place.do("flow", tree={"name": "root", "queueName": "mail", "children": children})
+    block(place)
+    jobs = place.ask("flow", id=place.id(root))["jobs"]
+    same({job["name"]: job["state"] for job in jobs[1:]}, {"good (removed)": "completed", "bad (removed)": "failed"})

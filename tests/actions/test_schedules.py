@@ -71,3 +71,12 @@ def test_runs_are_counted(place):
         page = place.ask("adds", limit=9, groupTicks=True)
         same(([row["group"] and row["group"]["count"] for row in page["rows"]], page["total"], page["hidden"]), ([None, 4], 2, 0))
         same(len(place.ask("adds", limit=9, within=page["rows"][1]["group"]["firstSeq"])["rows"]), 4)
+
+
+@on("local bullmq6")
+def test_a_failed_run_keeps_its_row(place):
+    place.do("schedule", id="report", repeat={"every": 20, "limit": 9})
+    for ending in ("complete", "fail", "complete"):
+        place.do(ending, id=until("a run is due", lambda: place.do("take")))
+    page = place.ask("adds", limit=9, groupTicks=True)
+    same(([row["group"] and row["group"]["count"] for row in page["rows"]], page["total"]), ([4, None], 2))

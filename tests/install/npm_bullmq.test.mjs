@@ -294,7 +294,7 @@ test('explore finds a job that starts before its row is saved, and refuses Bull'
     await run.settle();
     assert.ok(seen);
   });
-  await assert.rejects(search, isBull ? /Pass the whole BullMQ module/ : /fails if job 1 is active when queue.add/);
+  await assert.rejects(search, isBull ? /does not support Bull/ : /fails if job 1 is active when queue.add/);
 });
 
 test('a worker in another process follows the clock', async () => {
@@ -304,4 +304,12 @@ test('a worker in another process follows the clock', async () => {
   await add(createQueue('q'), {}, { delay: 5 * HOUR });
   await broker.runFor('1d');
   assert.deepEqual((await broker.jobs()).map((job) => Math.round((job.result - start) / HOUR)), [5]);
+});
+
+test('a removed job keeps its record', async () => {
+  work('q', () => Promise.reject(new Error('no stock')));
+  await add(createQueue('q'), { order: 7 }, { removeOnFail: true });
+  await broker.idle();
+  const removed = await broker.removedJobs('q');
+  assert.deepEqual([await states('q'), removed.map((job) => [job.state, job.error, job.data])], [[], [['failed', 'no stock', { order: 7 }]]]);
 });

@@ -7,7 +7,7 @@ import pytest
 from kit.assertions import contains
 
 HERE = Path(__file__).parent
-TEST_COUNTS = {"bugs": 24, "correct": 15, "guards": 13}
+TEST_COUNTS = {"bugs": 26, "correct": 15, "guards": 14}
 
 
 @pytest.mark.parametrize("suite", TEST_COUNTS)

@@ -134,6 +134,16 @@ def test_guide(project, language):
     contains(project.call(command(GUIDE, start) + (BUN_TIMEOUT if language == "ts" else "")), expected)
 
 
+def test_guide_on_failures_and_backlogs(project):
+    """each example passes, and fails without the option that it is about"""
+    [source] = blocks(GUIDE, "javascript")
+    shutil.copy(EXAMPLES / "bullmq-search/search.mjs", project.folder)
+    for name, text in {"right": source, "wrong": re.sub(r", removeOnFail: true|deduplication: \{.*?\}", "", source)}.items():
+        (project.folder / f"{name}.test.mjs").write_text(blocks(GUIDE, "js")[0] + text)
+    contains(project.call("node right.test.mjs"), "pass 3")
+    contains(project.call("node wrong.test.mjs || true"), "pass 1", "fail 2")
+
+
 def test_package_readme(project):
     """the program in the package's README works as written"""
     [source] = blocks(project.folder / "node_modules/onceover/README.md", "js")

@@ -15,6 +15,11 @@ DELAYS = Path(__file__).with_name("delays.js").read_text()
 def expect_connected(page):
     """Waits for the broker's first response. Until then, the header has no address, and the UI has no session and allows no actions."""
     expect(page.get_by_test_id("header.address")).to_contain_text(":")
+# The Alerts panel would open at an unpredictable moment, and cover what a test is about to click.
+KEEP_ALERTS_CLOSED = """if (location.host) {
+  const saved = JSON.parse(localStorage.getItem('onceover.settings') ?? '{}');
+  localStorage.setItem('onceover.settings', JSON.stringify({ ...saved, opensAlerts: false }));
+}"""
 
 
 class Browser:
@@ -26,10 +31,12 @@ class Browser:
     def __init__(self, chromium, delay_seed=None):
         self.chromium, self.delay_seed, self.exceptions = chromium, delay_seed, []
 
-    def new_context(self, **options):
+    def new_context(self, opens_alerts=False, **options):
         context = self.chromium.new_context(**options)
         context.set_default_timeout(PATIENCE_S * 1000)
         context.on("weberror", lambda error: self.exceptions.append(str(error.error)))
+        if not opens_alerts:
+            context.add_init_script(KEEP_ALERTS_CLOSED)
         if self.delay_seed:
             context.add_init_script(f"{DELAYS}delayRequests({json.dumps(self.delay_seed)});")
         return context

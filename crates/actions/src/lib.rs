@@ -6,6 +6,7 @@
 pub mod adds;
 pub mod jobs;
 pub mod keys;
+pub mod patterns;
 pub mod queue_name;
 pub mod queues;
 mod redis_name;

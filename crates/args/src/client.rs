@@ -1,6 +1,8 @@
 //! The commands of `onceoverd` that connect to a server: from `keys` to `mcp`.
 
+use crate::check::{CheckArgs, CheckOptions};
 use crate::choice::parse_expected_state;
+use crate::jobs::RemoveArgs;
 use crate::jobs::{BulkArgs, ChangeOptions, JobsArgs, JobsOptions};
 use crate::queue::{AddArgs, CleanArgs, CleanOptions, QueueArgs, QueueOptions, QueuesArgs, QueuesOptions};
 use crate::server::{ServerArgs, parse_queue};
@@ -72,6 +74,7 @@ pub enum Operation {
     Change(ChangeOptions),
     Replay(ReplayOptions),
     Queues(QueuesOptions),
+    Check(CheckOptions),
     Add(QueueOptions, NewJob),
     SetPaused(QueueOptions, bool),
     Clean(QueueOptions, CleanOptions),
@@ -130,6 +133,12 @@ pub enum RuleAction {
 // clap cannot parse `[ADDRESS] <KEY>` if flags come between the two. So both are optional, and `ServerArgs::take_operand` sorts them.
 #[derive(Subcommand)]
 pub(crate) enum ClientCommand {
+    /// Find stuck keys, queues that are not moving, and likely bugs
+    #[command(after_help = footer(
+        &["check", "check redis://localhost:6379 --strict --ignore queued-copies:views"],
+        Some("An error was found, or with --strict a warning"),
+    ))]
+    Check(CheckArgs),
     /// List the deduplication keys and job IDs in use, stuck ones first
     #[command(after_help = footer(&["keys", "keys redis://localhost:6379 --queue orders --stuck"], None))]
     Keys {
@@ -240,12 +249,12 @@ pub(crate) enum ClientCommand {
     #[command(mut_arg("state", |arg| arg.help("Select jobs in this state, which can only be delayed")))]
     Promote(BulkArgs),
     /// Remove one or more jobs and release their keys
-    #[command(override_usage = "onceoverd remove [OPTIONS] --queue <QUEUE> [ADDRESS] <ID|--all>", after_help = footer(
+    #[command(override_usage = "onceoverd remove [OPTIONS] --queue <QUEUE> [ADDRESS] <ID|--all|--copies <NAME>>", after_help = footer(
         &["remove --queue orders 90377", "remove redis://localhost:6379 --queue orders --all --state failed --find timeout"],
         Some("No job matched, or a job was skipped"),
     ))]
     #[command(mut_arg("all", |arg| arg.help("Select all matching jobs in the queue. Requires --state, --find or --filter")))]
-    Remove(BulkArgs),
+    Remove(RemoveArgs),
     /// Send an add again with its original payload and options
     #[command(override_usage = "onceoverd replay [OPTIONS] --queue <QUEUE> [ADDRESS] <ID | --add <NUMBER>>", after_help = footer(
         &["replay --queue emails 90377", "replay --queue emails --add 12", r#"replay --queue emails 90377 --data '{"to": "ada@example.com"}'"#],
@@ -381,7 +390,8 @@ pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
         }
         ClientCommand::Retry(args) => args.resolve(JobChange::Retry)?,
         ClientCommand::Promote(args) => args.resolve(JobChange::Promote)?,
-        ClientCommand::Remove(args) => args.resolve(JobChange::Remove)?,
+        ClientCommand::Remove(args) => args.resolve()?,
+        ClientCommand::Check(args) => (Operation::Check(args.options()?), args.server),
         ClientCommand::Queues(args) => (Operation::Queues(args.options()?), args.server),
         ClientCommand::Add(mut args) => (Operation::Add(args.common.options()?, args.job()?), args.common.server),
         ClientCommand::Pause(mut args) => (Operation::SetPaused(args.options()?, true), args.server),

@@ -44,6 +44,8 @@ pub struct ChangeOptions {
     pub search: SearchText,
     /// The most jobs to change.
     pub limit: Option<usize>,
+    /// Selects the queued copies of the jobs with this name, or with `*` of any job.
+    pub copies_of: Option<String>,
     pub yes: bool,
     pub json: bool,
 }
@@ -162,9 +164,49 @@ impl BulkArgs {
         let id = if all { None } else { Some(server.take_operand(id).ok_or("missing the job ID or --all.")?) };
         let search = SearchText { words: find, filter: filter.join(" ") };
         Ok((
-            Operation::Change(ChangeOptions { change, queue, id, states, search, limit, yes, json: server.json }),
+            Operation::Change(ChangeOptions {
+                change,
+                queue,
+                id,
+                states,
+                search,
+                limit,
+                copies_of: None,
+                yes,
+                json: server.json,
+            }),
             server,
         ))
+    }
+}
+
+#[derive(Args)]
+pub(crate) struct RemoveArgs {
+    #[command(flatten)]
+    bulk: BulkArgs,
+    /// Remove the queued copies of jobs with this name, and keep one of each. '*' selects every name
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["all", "id", "state", "find", "filter", "limit"])]
+    copies: Option<String>,
+}
+
+impl RemoveArgs {
+    pub fn resolve(self) -> Result<(Operation, ServerArgs)> {
+        if self.copies.is_none() {
+            return self.bulk.resolve(JobChange::Remove);
+        }
+        let ChangeArgs { queue, yes, server } = self.bulk.common;
+        let options = ChangeOptions {
+            change: JobChange::Remove,
+            queue,
+            id: None,
+            states: Vec::new(),
+            search: SearchText { words: Vec::new(), filter: String::new() },
+            limit: None,
+            copies_of: self.copies,
+            yes,
+            json: server.json,
+        };
+        Ok((Operation::Change(options), server))
     }
 }
 

@@ -8,6 +8,7 @@
 
 pub mod activity;
 mod broker;
+pub mod check;
 pub mod choice;
 pub mod client;
 pub mod daemon;

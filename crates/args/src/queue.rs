@@ -109,13 +109,17 @@ pub(crate) struct QueuesArgs {
     pub server: ServerArgs,
 }
 
+pub(crate) fn parse_max_wait(text: Option<&str>) -> Result<Option<i64>> {
+    let max_wait_ms = duration("--max-wait", text)?.map(|ms| i64::try_from(ms).unwrap_or(i64::MAX));
+    if max_wait_ms == Some(0) || text.is_some_and(|text| !text.contains(char::is_alphabetic)) {
+        return Err("--max-wait must be longer than 0 and have a unit, as in 30s, 15m or 2h.".into());
+    }
+    Ok(max_wait_ms)
+}
+
 impl QueuesArgs {
     pub fn options(&self) -> Result<QueuesOptions> {
-        let max_wait_ms =
-            duration("--max-wait", self.max_wait.as_deref())?.map(|ms| i64::try_from(ms).unwrap_or(i64::MAX));
-        if max_wait_ms == Some(0) || self.max_wait.as_ref().is_some_and(|text| !text.contains(char::is_alphabetic)) {
-            return Err("--max-wait must be longer than 0 and have a unit, as in 30s, 15m or 2h.".into());
-        }
+        let max_wait_ms = parse_max_wait(self.max_wait.as_deref())?;
         Ok(QueuesOptions { queue: self.queue.clone(), check: self.check, max_wait_ms, json: self.server.json })
     }
 }

@@ -85,6 +85,11 @@ impl Add {
         )
     }
 
+    /// Returns whether the add's payload was discarded, and described other work than the existing job's.
+    pub fn has_lost_change(&self) -> bool {
+        self.is_payload_discarded && self.trace.incidental_fields.is_empty()
+    }
+
     /// Returns whether this is a late duplicate: it was dropped after its job had started, and no job with its key or ID has
     /// started since. Returns `None` if the server cannot tell.
     pub fn is_late(&self) -> Option<bool> {

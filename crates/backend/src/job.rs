@@ -114,6 +114,15 @@ pub struct RowLinks {
     pub has_deferred_add: bool,
     /// How often the job has stalled.
     pub stalls: u64,
+    pub origin: Option<JobOrigin>,
+}
+
+/// How a job was added.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct JobOrigin {
+    /// The job belongs to no flow, repeating series or group.
+    pub is_independent: bool,
+    pub delay_ms: u64,
 }
 
 impl Job {
@@ -247,6 +256,8 @@ pub struct JobsQuery {
     pub search: Option<Arc<dyn JobSearch>>,
     /// The caller needs only the size of each job's data, so the backend may leave it [`Content::NotLoaded`].
     pub skip_data: bool,
+    /// The caller needs no larger payloads, so the backend may leave them [`Content::NotLoaded`].
+    pub data_bytes_max: Option<u64>,
     /// Lists the jobs that have been removed instead. Only a broker's add log has them, so no other backend is asked.
     pub removed: bool,
 }

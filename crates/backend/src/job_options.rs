@@ -3,6 +3,8 @@
 use crate::System;
 use crate::scripted::parse_dedup;
 use crate::trace::{AddOptions, Feature, Library};
+use onceover_engine::model::job_spec::is_same_due_time;
+use onceover_engine::time::Millis;
 use serde_json::Value;
 
 /// The options that BullMQ sends under shorter names.
@@ -54,8 +56,8 @@ pub fn has_ignored_key(options: &Value) -> bool {
     !options["deduplication"].is_null()
 }
 
-/// Parses the options of an add. For a duplicate, `existing` has those of the job that it returned.
-pub fn parse(library: Library, options: &Value, existing: Option<&Value>) -> AddOptions {
+/// Parses the options of an add. For a duplicate, `existing` has those of the job that it returned, and how much earlier that was added.
+pub fn parse(library: Library, options: &Value, existing: Option<(&Value, Option<i64>)>) -> AddOptions {
     let mut library = library;
     // Before it had `deduplication`, BullMQ sent its `debounce` option as `de`.
     if library.system == System::BullMq && library.lacks(Feature::Key) && !options["de"].is_null() {
@@ -77,7 +79,11 @@ pub fn parse(library: Library, options: &Value, existing: Option<&Value>) -> Add
     // The libraries send some defaults.
     let is_set =
         |name: &&str| !(options[name].is_null() || options[name] == 0 || (*name == "attempts" && options[name] == 1));
-    let differs = |name: &&str| existing.is_some_and(|existing| existing[name] != options[name]);
+    let differs = |name: &&str| {
+        existing.is_some_and(|(existing, age_ms)| {
+            existing[name] != options[name] && (*name != "delay" || !has_same_due_time(options, existing, age_ms))
+        })
+    };
     AddOptions {
         dedup: parse_dedup(options).filter(|_| !options[key_option].is_null()).unwrap_or_default(),
         reschedule: options["de"]["reschedule"] == true,
@@ -86,6 +92,13 @@ pub fn parse(library: Library, options: &Value, existing: Option<&Value>) -> Add
         unknown: paths,
         discarded: RUN_OPTIONS.split(' ').filter(is_set).filter(differs).map(str::to_owned).collect(),
     }
+}
+
+/// The library computes the delay of a repeatable job, and programs often compute one from a fixed time.
+fn has_same_due_time(options: &Value, existing: &Value, age_ms: Option<i64>) -> bool {
+    let delay = |options: &Value| Millis(options["delay"].as_f64().unwrap_or(0.0) as i64);
+    !options["repeat"].is_null()
+        || age_ms.is_some_and(|age| is_same_due_time(delay(existing), Millis(age), delay(options)))
 }
 
 fn fields(object: &Value) -> impl Iterator<Item = (&String, &Value)> {

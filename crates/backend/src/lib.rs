@@ -36,6 +36,7 @@ mod error;
 mod flows;
 mod guarded;
 mod identity;
+pub mod incidental;
 mod job;
 pub mod job_options;
 mod key;
@@ -73,7 +74,7 @@ pub use error::{Error, ErrorKind, Result, explain_rejection};
 pub use flows::{FLOW_JOBS_MAX, RemoveFlow, ReplayFlow};
 pub use guarded::{Guarded, WriteAccess};
 pub use identity::IdentityCheck;
-pub use job::{Job, JobChange, JobDetail, JobField, JobSearch, JobState, JobsQuery, RowLinks};
+pub use job::{Job, JobChange, JobDetail, JobField, JobOrigin, JobSearch, JobState, JobsQuery, RowLinks};
 pub use key::{
     Assumption, Blocker, Dedup, Duplicates, JobIdScope, Key, KeyKind, Owner, RENEWAL_MIN_MS, Retention, Verdict,
 };

@@ -24,6 +24,9 @@ pub struct AddTrace {
     pub end: Option<Box<JobEnd>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub overwritten: Option<Box<OverwrittenJob>>,
+    /// If a duplicate's payload differs only in [incidental](crate::incidental) fields, their paths.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub incidental_fields: Vec<String>,
 }
 
 /// A job whose custom ID the queue's counter has reached. The library stores the new job in its place, without a check.

@@ -124,7 +124,7 @@ async fn read_hash(conn: &Connection, hash: &str, scope: Scope<'_>) -> Result<Re
         Scope::Relative => (&["name", "deid", "opts", "failedReason"][..], &["data"][..], &[][..]),
         Scope::Full(load) => (&all[..], &[][..], load),
     };
-    let selection = Selection { short: &SHORT_FIELDS, values, sizes, allow_stale: false };
+    let selection = Selection { short: &SHORT_FIELDS, values, sizes, allow_stale: false, value_max: None };
     let mut record = fields::read(conn, &[hash.to_owned()], selection).await?.pop().unwrap_or_default();
     for (field, name, what) in LOADABLE {
         if load.contains(&field) {

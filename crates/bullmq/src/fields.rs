@@ -33,6 +33,8 @@ pub struct Selection<'a> {
     pub sizes: &'a [&'static str],
     /// Whether [`MUTABLE`] fields may come from the cache as long as their size is unchanged.
     pub allow_stale: bool,
+    /// Lowers the size above which a value is reported only by its size.
+    pub value_max: Option<u64>,
 }
 
 /// The fields that exist in one hash.
@@ -184,6 +186,7 @@ fn plan(
     let mut fields = selection.values.to_vec();
     fields.sort_by_key(|field| LABELS.contains(field));
     let mut fetches = Vec::new();
+    let value_max = selection.value_max.unwrap_or(u64::MAX).min(headroom.value_max() as u64);
     for (row, (hash, record)) in hashes.iter().zip(records).enumerate() {
         // `HSTRLEN` reports 0 for a missing field too.
         for field in selection.sizes {
@@ -196,7 +199,7 @@ fn plan(
             let Some(bytes) = record.get(field).map(Content::bytes) else { continue };
             if let Some(value) = cached(conn, hash, field, &version, bytes, selection.allow_stale) {
                 record.set(field, value);
-            } else if field == KEY || bytes.is_none_or(|bytes| bytes <= headroom.value_max() as u64) {
+            } else if field == KEY || bytes.is_none_or(|bytes| bytes <= value_max) {
                 headroom.check_read("a deduplication key", bytes.filter(|_| field == KEY).unwrap_or(0))?;
                 fetches.push(Fetch { row, field, bytes });
             }

@@ -136,7 +136,7 @@ impl Jobs {
         let ids: Vec<_> = ids.filter(|(id, _)| !has_markers || !is_marker(id)).collect();
         let (mut jobs, mut unsearched) = (Vec::new(), 0);
         let skip_data = self.query.skip_data && self.query.search.as_ref().is_none_or(|search| !search.reads_data());
-        let mut rows = read(conn, keyspace, &ids, *state, skip_data).await?;
+        let mut rows = read(conn, keyspace, &ids, *state, skip_data, self.query.data_bytes_max).await?;
         if rows.iter().any(|job| job.state == JobState::Gone) {
             // A job that was removed in the meantime is no longer in the collection either.
             let remaining = read_entries(conn, keyspace, name, *order, offset).await?;
@@ -210,10 +210,11 @@ async fn read(
     ids: &[(String, Option<String>)],
     state: JobState,
     skip_data: bool,
+    value_max: Option<u64>,
 ) -> Result<Vec<Job>, Error> {
     let fields = &["progress", "name", "deid", "failedReason", "data"][usize::from(state != JobState::Active)..];
     let (values, sizes) = fields.split_at(fields.len() - usize::from(skip_data));
-    let selection = Selection { short: &["attemptsMade"], values, sizes, allow_stale: true };
+    let selection = Selection { short: &["attemptsMade"], values, sizes, allow_stale: true, value_max };
     let hashes: Vec<String> = ids.iter().map(|(id, _)| keyspace.key(id)).collect();
     let records = fields::read(conn, &hashes, selection).await?;
     let jobs = ids.iter().zip(records).map(|((id, score), mut record)| {

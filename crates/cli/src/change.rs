@@ -4,6 +4,7 @@ use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt, note_unsupported_fil
 use crate::search::{JobMatcher, Matches};
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, scan_progress};
 use onceover_actions::jobs::CompletedJobs;
+use onceover_actions::patterns::copies::{self, KEPT_JOB_CHANGED, Kept};
 use onceover_actions::{ActionError, jobs as actions, queue_name};
 use onceover_args::jobs::ChangeOptions;
 use onceover_backend::{
@@ -26,9 +27,11 @@ const SKIPPED_JOBS_MAX: usize = 20;
 
 /// Applies a change to one job, or to every job of a queue that matches the options.
 pub async fn change(backend: &Guarded, address: &ServerUrl, args: &ChangeOptions) -> Result<u8, Error> {
-    let (jobs, matches) = match &args.id {
-        Some(id) => (find_one(backend, args, id).await?, HashMap::new()),
-        None => find_all(backend, args).await?,
+    let mut kept = Kept::default();
+    let (jobs, matches) = match (&args.id, &args.copies_of) {
+        (Some(id), _) => (find_one(backend, args, id).await?, HashMap::new()),
+        (None, Some(name)) => (find_copies(backend, &args.queue, name, &mut kept).await?, HashMap::new()),
+        (None, None) => find_all(backend, args).await?,
     };
     if jobs.is_empty() {
         return Ok(CHANGED);
@@ -36,11 +39,16 @@ pub async fn change(backend: &Guarded, address: &ServerUrl, args: &ChangeOptions
     let found = jobs.len();
     let plan = plan(backend, args, jobs).await?;
     preview(backend, args, &plan, &matches);
+    kept.note().inspect(|text| note(text));
     if plan.targets.len() + plan.skipped.len() < found {
         note(format!("--limit selected {} of {found} matching jobs.", plan.targets.len()));
     }
     if !plan.targets.is_empty() && !args.yes && !is_confirmed(&question(&plan)) {
         return Ok(FAILURE);
+    }
+    if !kept.is_unchanged(backend).await? {
+        note(KEPT_JOB_CHANGED);
+        return Ok(CHANGED);
     }
     // A schedule always has a next run, which `--all` is not meant to include.
     let ignores_next_runs = args.id.is_none() && !plan.targets.is_empty();
@@ -196,6 +204,18 @@ async fn find_one(backend: &dyn Backend, args: &ChangeOptions, id: &str) -> Resu
         None => note(actions::not_found(backend, &args.queue, id).await),
     }
     Ok(Vec::new())
+}
+
+/// Returns the copies to remove, and sets the jobs to keep. If there are none, prints that.
+async fn find_copies(backend: &dyn Backend, queue: &str, name: &str, kept: &mut Kept) -> Result<Vec<Job>, Error> {
+    let found = copies::find_named(backend, queue, name).await?;
+    found.partial.iter().for_each(|text| terminal::warn(text));
+    let jobs;
+    (jobs, *kept) = found.into_removal(usize::MAX);
+    if jobs.is_empty() {
+        note(format!("No copies of jobs named `{}` were found in {}.", visible(name), visible(queue)));
+    }
+    Ok(jobs)
 }
 
 /// Returns all matching jobs, and what matched in each by its ID. If there are none, prints that.

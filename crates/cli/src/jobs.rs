@@ -75,7 +75,8 @@ struct Details<'a> {
 pub async fn list(backend: &dyn Backend, options: JobsOptions) -> Result<u8, Error> {
     let JobsOptions { queue, states, search, limit, removed, json } = options;
     let matcher = JobMatcher::new(backend, &search).await?;
-    let mut pages = matcher.list(backend, queue.as_deref(), JobsQuery { states, removed, ..JobsQuery::default() });
+    let mut pages =
+        matcher.list(backend, queue.as_deref(), JobsQuery { states: states.clone(), removed, ..JobsQuery::default() });
     let (mut rows, mut found, mut too_large) = (Vec::new(), 0, None);
     let mut has_gone = false;
     while found <= limit
@@ -109,6 +110,13 @@ pub async fn list(backend: &dyn Backend, options: JobsOptions) -> Result<u8, Err
     if found == 0 {
         note(pages.empty_note(if removed { "No removed jobs found." } else { "No jobs found." }));
         note_unsupported_filter(&search);
+        if !removed && backend.system() == onceover_backend::System::Onceover {
+            let mut pages =
+                matcher.list(backend, queue.as_deref(), JobsQuery { states, removed: true, ..JobsQuery::default() });
+            if pages.next().await.is_ok_and(|page| page.is_some_and(|page| !page.rows.is_empty())) {
+                note("Removed jobs match. To list them, add --removed.");
+            }
+        }
     } else if found > limit {
         note(format!("More than {limit} jobs match. Raise --limit to see more, or narrow the search with --find."));
     }
@@ -339,7 +347,7 @@ fn run_lines(detail: &JobDetail) -> Vec<String> {
     for run in &detail.runs {
         let end = run.disconnected_at.or(run.ended_at).map(|end| format!(" to {}", time(end))).unwrap_or_default();
         let worker = run.worker.as_ref().map(|worker| format!(" (worker {worker})")).unwrap_or_default();
-        lines.push(format!("{}{end}  {}{worker}", time(run.started_at), run_text(run)));
+        lines.push(format!("{}{end}  {}{worker}", time(run.started_at), run_text(run).replace('`', "")));
     }
     lines
 }

@@ -119,6 +119,7 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
         }
         Operation::Change(mut options) => change::change(&select(&mut options.queue).await?, &address, &options).await,
         Operation::Replay(mut options) => add::replay(&select(&mut options.queue).await?, options).await,
+        Operation::Check(options) => check::command::run(&connect().await?, &address, &options).await,
         Operation::Queues(options) => queues::list(&connect().await?, &address, &options).await,
         Operation::Add(mut options, job) => add::add(&select(&mut options.queue).await?, &options, job).await,
         Operation::SetPaused(mut options, is_paused) => {

@@ -174,6 +174,7 @@ pub fn describe(operation: &Operation) -> Option<Change> {
         | Operation::Job { .. }
         | Operation::Why(_)
         | Operation::Queues(_)
+        | Operation::Check(_)
         | Operation::Rule { action: RuleAction::Show(_), .. }
         | Operation::Mcp { .. } => return None,
         Operation::Release(options) => Change::named(Verb::RELEASE, "key", &options.key).in_queue(&*options.queue),

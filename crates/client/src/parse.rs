@@ -69,6 +69,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
             repeats: job["repeat"].is_object(),
             has_deferred_add: job["hasDeferredAdd"] == true,
             stalls: job["stallCount"].as_u64().unwrap_or(0),
+            origin: Some(crate::replay::origin(job)),
         },
     })
 }

@@ -105,6 +105,12 @@ pub(crate) fn links(record: &Value) -> JobLinks {
     }
 }
 
+pub(crate) fn origin(record: &Value) -> onceover_backend::JobOrigin {
+    let links = links(record);
+    let is_independent = !links.is_in_flow && !links.is_scheduled && record["groupId"].is_null();
+    onceover_backend::JobOrigin { is_independent, delay_ms: links.delay_ms }
+}
+
 /// Returns the delay that a job was added with, or `None` if that is unknown. A record has only the time at which the job last became
 /// ready, which every retry overwrites.
 fn original_delay(record: &Value) -> Option<u64> {

@@ -60,6 +60,11 @@ impl Activity {
         self.is_unchanged((!is_parent).then_some(&held.key.queue), held.read_at)
     }
 
+    /// Returns whether a change has been noticed since a time, or would not have been.
+    pub fn has_changed_since(&self, since: Instant) -> bool {
+        self.news_at.max(self.any_changed_at).max(self.invalidated_at) > Some(since) || !self.polled.is_empty()
+    }
+
     /// Returns whether the server reports the changes to every queue.
     pub fn is_watching_all(&self) -> bool {
         self.polled.is_empty() && !self.changed_at.is_empty()

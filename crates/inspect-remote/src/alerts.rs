@@ -1,7 +1,8 @@
-//! Derives a remote connection's alerts from its cache. Only schedules are read for this purpose.
+//! Derives a remote connection's alerts from its cache. Only schedules and [findings](crate::findings) are read for this purpose.
 
 use crate::cache::Cache;
 use crate::connection::Connection;
+use crate::findings::LastSearch;
 use crate::omissions::Source;
 use crate::poller::is_disconnected;
 use onceover_backend::{Backend, Error, Instant, Queue, QueueName, Schedule, ScheduleState};
@@ -16,7 +17,7 @@ use onceover_explain::text::words::count;
 use onceover_monitoring::alerts::monitor::{AffectedKeys, Check, QueueMetrics};
 use onceover_monitoring::alerts::remote::RemoteTrackers;
 use onceover_monitoring::alerts::tracker::SharedTracker;
-use onceover_monitoring::alerts::{AlertCauseExt, AlertKindExt};
+use onceover_monitoring::alerts::{AlertCauseExt, AlertKindExt, MuteTarget};
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 use strum::VariantArray;
@@ -29,6 +30,7 @@ pub struct ConnectionAlerts {
     /// The server's time at the connection's first check, and at its last one after a poll.
     pub first_check_at: Option<i64>,
     last_poll_at: Option<i64>,
+    pub last_search: Option<LastSearch>,
     /// When each queue's schedules were read, and the stopped ones among them.
     schedules: HashMap<QueueName, (Instant, Vec<(String, ScheduleState)>)>,
 }
@@ -158,9 +160,9 @@ impl Connection {
         AlertsView { undetected, note: Some(note), ..tracker.lock().view(revision, now) }
     }
 
-    pub fn mute_queue(&self, queue: String, muted: bool, for_ms: Option<u64>) -> Outcome {
+    pub fn mute_queue(&self, target: MuteTarget, muted: bool, for_ms: Option<u64>) -> Outcome {
         let (tracker, now) = self.tracker();
-        let result = tracker.lock().mute_queue(queue, muted, for_ms, now);
+        let result = tracker.lock().mute_queue(target, muted, for_ms, now);
         self.cache().revision += 1;
         result
     }
@@ -215,8 +217,10 @@ pub fn check(cache: &Cache) -> Check {
     for (key, since) in cache.postponed_keys() {
         keys.entry(&key.queue).or_default().entry(AlertKind::PostponedJobs).or_default().add(&key.key, Some(since));
     }
+    let last_search = cache.alerts.last_search.as_ref();
     let metrics = |queue: &Queue| QueueMetrics {
         keys: keys.remove(&queue.name).unwrap_or_default(),
+        findings: last_search.map(|last| last.findings.of(&cache.names.ids.queue(&queue.name))).unwrap_or_default(),
         ..QueueMetrics::of(cache.names.ids.queue(&queue.name).into_owned(), queue, cache.now())
     };
     Check {
@@ -225,6 +229,7 @@ pub fn check(cache: &Cache) -> Check {
         lacks_queues: !cache.alerts.has_all_queues,
         // This entry appears when the first key scan ends.
         lacks_keys: !cache.omissions.contains_key(&Source::Keys),
+        lacks_findings: last_search.is_none(),
         counts_from_zero: false,
     }
 }
@@ -263,6 +268,7 @@ fn undetected(cache: &Cache) -> Vec<UndetectedAlert> {
             entry(AlertKind::StoppedSchedules.label(), reason)
         }),
         doubtful_keys(cache),
+        cache.alerts.last_search.as_ref().and_then(|last| last.findings.undetected()),
         cache.missing_queues_note().map(|note| entry("Unlisted queues", note)),
         Some(entry(
             "Disconnected workers, repeated stalls and shared keys",

@@ -241,7 +241,7 @@ impl Connection {
             QueueAction::CleanQueue(request) => ui::queues::clean(self, plan, request).await?,
             QueueAction::BulkJobs { action, jobs } => ui::jobs::apply(self, plan, action, jobs).await?,
             QueueAction::MuteAlert { cause, muted } => self.mute_cause(cause, muted),
-            QueueAction::MuteQueue { queue, muted, for_ms } => self.mute_queue(queue, muted, for_ms)?,
+            QueueAction::MuteQueue { queue, kind, muted, for_ms } => self.mute_queue((queue, kind), muted, for_ms)?,
         })
     }
 

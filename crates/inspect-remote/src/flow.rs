@@ -2,13 +2,17 @@
 
 use crate::connection::Connection;
 use crate::job::read;
+use crate::local::broker_down;
 use onceover_backend::{Backend, ErrorKind, JobDetail};
+use onceover_broker::CoreView;
 use onceover_explain::api::view::{ApiError, FlowView, JobState};
 use onceover_explain::query::limits::REMOTE_FLOW_JOBS_MAX;
 use onceover_explain::rows::flow::{Tree, node};
 use onceover_explain::rows::values::qualified_id;
 use onceover_explain::text::content::text_or_size;
 use onceover_explain::text::words::backend_state_view;
+use serde_json::Value;
+use std::collections::BTreeMap;
 
 pub async fn view(connection: &Connection, name: &str) -> Result<FlowView, ApiError> {
     let mut root = read(connection, name).await?;
@@ -18,10 +22,13 @@ pub async fn view(connection: &Connection, name: &str) -> Result<FlowView, ApiEr
         root = parent;
     }
     let (mut tree, mut is_complete) = (Tree::new(REMOTE_FLOW_JOBS_MAX), !root.has_more_children);
+    let mut removed = BTreeMap::new();
+    root.children.extend(removed_children(connection, &root, &mut removed).await?);
     add_node(connection, &mut tree, root);
     while let Some(name) = tree.next_job() {
-        match read_related(connection, &name).await? {
-            Some(detail) => {
+        match read_related(connection, &name).await?.or_else(|| removed.remove(&name)) {
+            Some(mut detail) => {
+                detail.children.extend(removed_children(connection, &detail, &mut removed).await?);
                 is_complete &= !detail.has_more_children;
                 add_node(connection, &mut tree, detail);
             }
@@ -34,6 +41,47 @@ pub async fn view(connection: &Connection, name: &str) -> Result<FlowView, ApiEr
         (!is_complete).then(|| "This flow is large, so only some child jobs are shown and counted.".to_owned())
     });
     Ok(FlowView { note, ..view })
+}
+
+/// Adds the children that only the local broker's add log still has to `removed`, and returns their names. A `FlowProducer` sends a
+/// job's descendants right after it.
+async fn removed_children(
+    connection: &Connection,
+    parent: &JobDetail,
+    removed: &mut BTreeMap<String, JobDetail>,
+) -> Result<Vec<String>, ApiError> {
+    let Some(broker) = &connection.broker else { return Ok(Vec::new()) };
+    let queue = connection.ids.queue(&parent.job.queue).into_owned();
+    let id = parent.job.id.clone();
+    let read = move |core: &CoreView<'_>| {
+        let first = core
+            .add_log
+            .scripted_creator(&queue, &id)
+            .filter(|entry| entry.scripted().is_some_and(|add| add.has_children))?;
+        let parent_queue = first.scripted()?.queue_name().to_string();
+        let mut children = Vec::new();
+        for entry in core.add_log.after(first.seq).take(REMOTE_FLOW_JOBS_MAX) {
+            let Some(add) =
+                entry.scripted().filter(|_| entry.record.as_ref().is_some_and(|job| job.removed_at.is_some()))
+            else {
+                continue;
+            };
+            let options: Value = add.options_json().text().and_then(|json| json.parse().ok()).unwrap_or_default();
+            if options["parent"]["id"] == *id
+                && options["parent"]["queue"] == *parent_queue
+                && let Some(mut child) = entry.recorded_job().map(|job| job.to_detail())
+            {
+                child.job.queue = add.queue_name();
+
+                children.push((format!("{}:{}", child.job.queue, child.job.id), child));
+            }
+        }
+        Some(children)
+    };
+    let children = broker.view(read).await.map_err(broker_down)?.unwrap_or_default();
+    let names = children.iter().map(|(name, _)| name.clone()).collect();
+    removed.extend(children);
+    Ok(names)
 }
 
 async fn read_related(connection: &Connection, name: &str) -> Result<Option<JobDetail>, ApiError> {
@@ -50,5 +98,7 @@ fn add_node(connection: &Connection, tree: &mut Tree<String>, detail: JobDetail)
     let (queue, state) = (&*connection.ids.queue(&job.queue), backend_state_view(job.state));
     let may_fail = state == JobState::Failed && detail.may_fail;
     let error = job.error.as_ref().map(text_or_size);
-    tree.push(node(qualified_id(queue, &job.id), &job.name, queue, state, error.as_deref()), may_fail, detail.children);
+    let name = if job.removed_at.is_some() { format!("{} (removed)", job.name) } else { job.name.clone() };
+    let is_optional = may_fail || job.removed_at.is_some();
+    tree.push(node(qualified_id(queue, &job.id), &name, queue, state, error.as_deref()), is_optional, detail.children);
 }

@@ -13,6 +13,7 @@ mod compose;
 mod connection;
 mod connections;
 mod edit;
+pub mod findings;
 mod first_read;
 mod flow;
 mod history;

@@ -164,6 +164,9 @@ impl Poller {
                 break;
             }
         }
+        if !self.is_busy() && self.has_all_queues && connection.refresh_findings().await? {
+            connection.refresh_alerts();
+        }
         Ok(())
     }
 

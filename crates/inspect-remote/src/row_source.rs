@@ -161,6 +161,9 @@ impl RowSource for Connection {
             Applied::Queue(queue) => return refresh_queue(self, queue).await,
             Applied::Jobs(jobs) => {
                 record_removed(self, jobs.iter());
+                if let Some(last) = &mut self.cache().alerts.last_search {
+                    last.end_pause();
+                }
                 self.searches.lock().clear();
                 return;
             }

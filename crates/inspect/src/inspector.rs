@@ -408,8 +408,8 @@ impl Inspector {
             QueueAction::MuteAlert { cause, muted } => {
                 self.alerts.mute_cause(self.local_server()?, &self.health, cause, muted).await
             }
-            QueueAction::MuteQueue { queue, muted, for_ms } => {
-                self.alerts.mute_queue(self.local_server()?, &self.health, (queue, muted, for_ms)).await
+            QueueAction::MuteQueue { queue, kind, muted, for_ms } => {
+                self.alerts.mute_queue(self.local_server()?, &self.health, ((queue, kind), muted, for_ms)).await
             }
         }
     }

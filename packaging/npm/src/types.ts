@@ -248,6 +248,8 @@ export interface LoggedAdd extends Decision {
   deduplicationId: string | null;
   /** The `jobId` option of the add. */
   customId: string | null;
+  /** Set only for an add from Bull. */
+  library?: 'bull';
   /** The fault that was injected into this add. */
   fault?: Fault;
   /** Options that the broker or library does not know. */

@@ -157,3 +157,26 @@ for (const [name, [buggy, fixed, story, faults]] of Object.entries(CASES)) {
     for (let i = 1; i < (process.env.REPEATS ?? 1); i++) assert.deepEqual(await search(), [message, result]);
   });
 }
+
+test('a failed job blocks an ID that changes only on success', async () => {
+  const program = (removeOnFail) => async (run) => {
+    let cursor = 0;
+    run.work(async (job) => void (cursor = job.data.hour));
+    for (const hour of [1, 2]) {
+      await run.queue.add('export', { hour }, { jobId: `from-${cursor}`, removeOnComplete: true, removeOnFail });
+      await run.settle();
+    }
+    assert.equal(cursor, 2);
+  };
+  assert.match(await failure(program(false), { faults: ['fail'] }), /fails permanently/);
+  await require('./setup.cjs').explore(program(true), { faults: ['fail'] });
+});
+
+test('a test of the backlog is not told to settle', async () => {
+  const message = await failure(async (run) => {
+    run.work(async () => {});
+    for (let tick = 0; tick < 2; tick++) await run.queue.add('backup', {});
+    assert.equal(await run.queue.getJobCountByTypes('waiting', 'active'), 1);
+  });
+  assert.doesNotMatch(message, /run.settle/);
+});

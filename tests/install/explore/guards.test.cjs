@@ -141,3 +141,13 @@ test('every cleanup runs, in reverse order, and its error is reported', async ()
   await assert.rejects(explore(program), /cannot close/);
   assert.deepEqual(calls, [2, 1]);
 });
+
+test('Bull in the body is named', async () => {
+  const Bull = require('bull4');
+  const program = async ({ broker, after }) => {
+    const queue = new Bull('feeds', { redis: broker.redis });
+    after(() => queue.close());
+    await queue.add({});
+  };
+  await assert.rejects(explore(program), /does not support Bull/);
+});

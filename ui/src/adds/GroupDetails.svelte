@@ -7,7 +7,7 @@
   import Drawer from '../components/Drawer.svelte';
   import DrawerAnswer from '../components/DrawerAnswer.svelte';
   import Ident from '../components/Ident.svelte';
-  import { capitalized, plural, span } from '../lib/format';
+  import { capitalized, plural, duration } from '../lib/format';
   import { queueText } from '../lib/libraries.svelte';
   import { ask, followPulse, live } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
@@ -54,7 +54,7 @@
         <code>{queueText(newest.queue)}</code>
         {#if newest.idText}with <Ident text={newest.idText} max={40} />{/if}
         had the same decision{rows.length === total && newest.at > oldest.at
-          ? ` within ${span(newest.at - oldest.at)}`
+          ? ` within ${duration(newest.at - oldest.at)}`
           : ''}.
       </p>
     </DrawerAnswer>

@@ -66,9 +66,15 @@
                   >
                 {/each}
               </DropdownMenu.Group>
+              <DropdownMenu.Separator class="menu-line" />
+              <DropdownMenu.Item
+                class="menu-item"
+                data-testid="alerts.mute.kind"
+                onSelect={() => void setMuted({ type: 'muteQueue', queue: alert.queue, kind: alert.kind, muted: true })}
+                >Mute only this alert on this queue</DropdownMenu.Item
+              >
               {#if alert.cause}
                 {@const cause = alert.cause}
-                <DropdownMenu.Separator class="menu-line" />
                 <DropdownMenu.Item
                   class="menu-item"
                   data-testid="alerts.mute.type"

@@ -1,7 +1,9 @@
 <!-- @component The Alerts tab: active alerts, resolved alerts, and what is muted. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import type { ActiveAlert } from '../bindings/ActiveAlert';
   import type { AlertsView } from '../bindings/AlertsView';
+  import type { MutedQueue } from '../bindings/MutedQueue';
   import Banner from '../components/Banner.svelte';
   import Icon from '../components/Icon.svelte';
   import { dayAndTime } from '../lib/calendar';
@@ -45,9 +47,16 @@
     loading = false;
   }
 
-  function mutedText(queue: string, until: number | null, now: number): string {
+  /** One kind of finding can have several rows in a queue. */
+  function rowKey({ kind, queue }: ActiveAlert, index: number): string {
+    const earlier = active.slice(0, index).filter((alert) => alert.kind === kind && alert.queue === queue);
+    return `${kind}/${earlier.length}/${queue}`;
+  }
+
+  function mutedText({ queue, only, until }: MutedQueue, now: number): string {
     const end = until === null ? 'you unmute it' : dayAndTime(until, now, utc, true);
-    const hidden = view?.active.filter((alert) => alert.queue === queue).length ?? 0;
+    const hidden =
+      view?.active.filter((alert) => alert.queue === queue && (!only || only[0] === alert.kind)).length ?? 0;
     return `Muted until ${end}${hidden > 0 ? ` · ${plural(hidden, 'active alert')} hidden` : ''}`;
   }
 </script>
@@ -74,7 +83,7 @@
   <PanelBody label="Alerts" note={view.note}>
     <h2 class="group-head">Active</h2>
     <ul>
-      {#each active as alert (`${alert.kind}/${alert.queue}`)}
+      {#each active as alert, index (rowKey(alert, index))}
         <ActiveAlertRow {alert} />
       {:else}
         <li class="plain hstack t2" data-testid="alerts.none">
@@ -124,10 +133,15 @@
     {#if view.mutedQueues.length + view.mutedCauses.length > 0}
       <h2 class="group-head">{view.mutedCauses.length > 0 ? 'Muted' : 'Muted queues'}</h2>
       <ul>
-        {#each view.mutedQueues as { queue, until } (queue)}
-          <LogRow icon="mute" tone="gray" heading={queueText(queue)} data-testid="alerts.muted" data-queue={queue}>
-            {mutedText(queue, until, view.now)}
-            {#snippet end()}{@render unmute({ type: 'muteQueue', queue, muted: false }, queueText(queue))}{/snippet}
+        {#each view.mutedQueues as mute (`${mute.only?.[0]}/${mute.queue}`)}
+          {@const { queue, only } = mute}
+          {@const name = `${only ? `${only[1]} in ` : ''}${queueText(queue)}`}
+          <LogRow icon="mute" tone="gray" heading={name} data-testid="alerts.muted" data-queue={queue}>
+            {mutedText(mute, view.now)}
+            {#snippet end()}{@render unmute(
+                { type: 'muteQueue', queue, kind: only?.[0], muted: false },
+                name,
+              )}{/snippet}
           </LogRow>
         {/each}
         {#each view.mutedCauses as { cause, title } (cause)}

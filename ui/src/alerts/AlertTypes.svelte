@@ -4,6 +4,7 @@
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { live } from '../lib/live.svelte';
+  import { setSetting, settings } from '../lib/settings.svelte';
   import { setMuted } from './alertActions';
 
   let { undetected }: { undetected: UndetectedAlert[] } = $props();
@@ -31,6 +32,15 @@
         />
       </label>
     {/each}
+    <label class="hstack">
+      <span class="grow">Open this panel after connecting to a server with alerts</span>
+      <input
+        type="checkbox"
+        role="switch"
+        data-testid="alerts.opens"
+        bind:checked={() => settings.opensAlerts, (on) => setSetting('opensAlerts', on)}
+      />
+    </label>
     {#each undetected as { title, reason } (title)}
       <p data-testid="alerts.undetected">{title}<br /><span class="sub"><Sentence text={reason} /></span></p>
     {/each}

@@ -6,10 +6,13 @@
   import Lazy from '../controls/Lazy.svelte';
   import { count } from '../lib/format';
   import { live } from '../lib/live.svelte';
+  import { currentTarget, LOCAL, route } from '../lib/route.svelte';
+  import { settings } from '../lib/settings.svelte';
   import { singleKey } from '../lib/shortcuts';
   import { toasts } from '../lib/toasts.svelte';
-  import { alertsPanel, closeAlerts, type PanelTab } from './panel.svelte';
+  import { alertsPanel, closeAlerts, openAlerts, type PanelTab } from './panel.svelte';
 
+  const FIRST_READ_MS = 60_000;
   const TABS: { id: PanelTab; label: string; load: () => Promise<{ default: Component }> }[] = [
     { id: 'alerts', label: 'Alerts', load: () => import('./AlertList.svelte') },
     { id: 'activity', label: 'Activity', load: () => import('./ActivityList.svelte') },
@@ -17,6 +20,15 @@
 
   let panel = $state<HTMLElement | null>(null);
   const active = $derived(live.overview?.alerts.count ?? 0);
+
+  // The panel is mounted again for each connection. It opens by itself only until the user starts to work, or follows a link to a row.
+  let mayOpen = currentTarget() !== LOCAL && settings.opensAlerts && !route.place.params.open;
+  const openUntil = Date.now() + FIRST_READ_MS;
+  $effect(() => {
+    if (active === 0 || !mayOpen) return;
+    mayOpen = false;
+    if (Date.now() < openUntil && !document.querySelector('[role="dialog"][data-state="open"]')) openAlerts();
+  });
 
   function focusTab(event: Event): void {
     event.preventDefault();
@@ -37,6 +49,8 @@
     event.preventDefault();
   }
 </script>
+
+<svelte:window onpointerdowncapture={() => (mayOpen = false)} onkeydowncapture={() => (mayOpen = false)} />
 
 <Dialog.Root bind:open={alertsPanel.open}>
   <Dialog.Portal>

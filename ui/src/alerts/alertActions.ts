@@ -2,8 +2,10 @@
 import { tick } from 'svelte';
 import type { ActiveAlert } from '../bindings/ActiveAlert';
 import type { AlertCause } from '../bindings/AlertCause';
+import type { AlertKind } from '../bindings/AlertKind';
 import type { PastAlert } from '../bindings/PastAlert';
 import { periodSince } from '../history/periods';
+import { askForMany } from '../jobs/jobActions.svelte';
 import { askAboutOpenKey, bulk } from '../keys/keyActions.svelte';
 import { rowId } from '../keys/why';
 import { brokerNow } from '../lib/clock.svelte';
@@ -15,12 +17,15 @@ import { toasts } from '../lib/toasts.svelte';
 import { closeAlerts } from './panel.svelte';
 
 export type Mute =
-  | { type: 'muteQueue'; queue: string; muted: boolean; forMs?: number }
+  | { type: 'muteQueue'; queue: string; kind?: AlertKind; muted: boolean; forMs?: number }
   | { type: 'muteAlarm'; cause: AlertCause; muted: boolean };
 
 const canRelease = (): boolean => !live.readOnly && live.offers('release');
 
+const canRemove = (): boolean => !live.readOnly && live.offers('remove');
+
 export function fixLabel({ fix }: ActiveAlert): string {
+  if (fix.action === 'keepOneCopy' && !canRemove()) return 'View jobs';
   if (fix.action !== 'releaseKeys' || canRelease()) return fix.label;
   return fix.key === null ? 'View keys' : 'View key';
 }
@@ -32,15 +37,24 @@ export async function openFix({ queue, kind, fix }: ActiveAlert): Promise<void> 
   if (fix.action === 'viewSchedules') return go('schedules', { q: queueLabel(queue) });
   if (fix.action === 'viewFailedJobs') return go('jobs', { queue, state: 'failed' });
   if (fix.action === 'viewWaitingJobs') return go('jobs', { queue, state: 'waiting' });
+  if (fix.action === 'viewAdds') return go('adds', { q: `${queueTerm(queue)} ${fix.filter ?? ''}`.trim() });
+  if (fix.action === 'keepOneCopy') {
+    go('jobs', { queue });
+    await tick();
+    if (canRemove()) askForMany('remove', { by: 'copies', queue, name: fix.key ?? '*' });
+    return;
+  }
+  // The Keys screen explains any key or ID that is searched for, even one that is free again.
+  if (!fix.filter) return go('keys', { q: `${queueTerm(queue)} "${fix.key?.replace(/[\\"]/g, '\\$&')}"` });
   const isJobId = fix.action === 'viewJobIds' || kind === 'stuck_job_ids';
   const open = fix.key === null ? '' : rowId(queue, fix.key, isJobId);
-  const q = fix.filter?.replace(`queue:="${queue}"`, (exact) => (isBullMq(queue) ? queueTerm(queue) : exact)) ?? '';
+  const q = fix.filter.replace(`queue:="${queue}"`, (exact) => (isBullMq(queue) ? queueTerm(queue) : exact));
   go('keys', { q, chip: isJobId ? 'jobIds' : '', open });
   if (fix.action !== 'releaseKeys' || !canRelease()) return;
   // The release dialog loads its preview when the selection changes, so it must be mounted first.
   await tick();
   if (open) askAboutOpenKey('release');
-  else if (fix.filter) bulk.keys = { by: 'matching', filter: fix.filter, chip: 'all' };
+  else bulk.keys = { by: 'matching', filter: fix.filter, chip: 'all' };
 }
 
 /** Opens the History screen on the alert's queue, with the time of the alert selected. */
@@ -63,6 +77,6 @@ export async function setMuted(request: Mute, target: Target = currentTarget()):
 
 function unmute(request: Mute): Mute {
   return request.type === 'muteQueue'
-    ? { type: 'muteQueue', queue: request.queue, muted: false }
+    ? { type: 'muteQueue', queue: request.queue, kind: request.kind, muted: false }
     : { ...request, muted: false };
 }

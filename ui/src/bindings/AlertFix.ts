@@ -6,10 +6,10 @@ import type { AlertFixAction } from "./AlertFixAction";
  */
 export type AlertFix = { action: AlertFixAction, label: string, 
 /**
- * Selects the affected rows on the Keys screen.
+ * Selects the affected rows on the Keys or Adds screen.
  */
 filter: string | null, 
 /**
- * The affected key or job ID, if there is only one.
+ * The affected key or job ID, if there is only one. For copies, the name of their jobs.
  */
 key: string | null, };

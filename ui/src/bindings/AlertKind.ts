@@ -3,4 +3,4 @@
 /**
  * What an alert is about, most severe first.
  */
-export type AlertKind = "no_worker" | "stuck_keys" | "stuck_job_ids" | "blocked_keys" | "stopped_schedules" | "failures_rise" | "renewed_keys" | "long_wait" | "postponed_jobs" | "worker_gone" | "lease_lost" | "twin";
+export type AlertKind = "no_worker" | "stuck_keys" | "stuck_job_ids" | "blocked_keys" | "stopped_schedules" | "failures_rise" | "renewed_keys" | "long_wait" | "postponed_jobs" | "worker_gone" | "lease_lost" | "twin" | "stuck_queue" | "missing_value" | "completed_id" | "lost_change" | "queued_copies" | "unknown_option";

@@ -10,7 +10,7 @@ import type { UndetectedAlert } from "./UndetectedAlert";
  */
 export type AlertsView = { revision: number, now: number, 
 /**
- * One per kind and queue, at most 200. Sorted by whether they are muted, then by severity, then newest first.
+ * One per kind and queue, or for a finding per pattern too. At most 200. Sorted by whether they are muted, then by severity, then newest first.
  */
 active: Array<ActiveAlert>, moreActive: number, 
 /**

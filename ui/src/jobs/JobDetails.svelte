@@ -92,7 +92,12 @@
 {/snippet}
 
 {#snippet overview(job: JobDetail)}
-  {#if job.errors[0]}<ErrorCard error={job.errors[0]} attemptsMax={job.row.attemptsMax} expanded />{/if}
+  {@const hasCompleted = job.row.state === 'completed'}
+  {#if job.errors[0] && !hasCompleted}<ErrorCard
+      error={job.errors[0]}
+      attemptsMax={job.row.attemptsMax}
+      expanded
+    />{/if}
   {@render large('errors', 'Errors', 'the errors')}
   <h3>Payload</h3>
   {#if isEditing}
@@ -105,6 +110,8 @@
     <Payload text={job.result} what="the result" testid="jobs.result" file="job-result.json" whole={whole('result')} />
   {/if}
   <JobFacts {job} />
+  {#if job.errors[0] && hasCompleted}<h3>Earlier error</h3>
+    <ErrorCard error={job.errors[0]} />{/if}
   {@render large('options', 'Options', 'the options')}
   {@render large('progress', 'Progress', 'the progress')}
 {/snippet}

@@ -88,7 +88,9 @@
     <dd><Moment at={time.at} log /></dd>{/each}
   <dt>Attempts</dt>
   <dd data-testid="jobs.attempts">
-    {row.attemptsUnknown ? 'unknown' : row.attemptsMade}{row.attemptsMax === null ? '' : ` of ${row.attemptsMax}`}
+    {row.attemptsUnknown ? 'unknown' : row.attemptsMade}{row.attemptsMax === null || row.attemptsMade > row.attemptsMax
+      ? ''
+      : ` of ${row.attemptsMax}`}
   </dd>
   {#if row.stalls > 0}<dt>Stalls</dt>
     <dd class="warn" data-testid="jobs.stalls">Lost its worker or lock {plural(row.stalls, 'time')}</dd>{/if}

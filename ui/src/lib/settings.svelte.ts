@@ -14,6 +14,8 @@ export interface Settings {
   /** Whether single keys such as L and R act. */
   singleKeys: boolean;
   navCollapsed: boolean;
+  /** Whether the Alerts panel opens after connecting to a server that has alerts. */
+  opensAlerts: boolean;
   /** In px, or 0 for the default. */
   drawerWidth: number;
   /** What closing the desktop window does while the broker runs. */
@@ -34,6 +36,7 @@ const DEFAULTS: Settings = {
   times: 'mixed',
   singleKeys: true,
   navCollapsed: false,
+  opensAlerts: true,
   drawerWidth: 0,
   closing: 'ask',
   lastScreen: '',

@@ -75,11 +75,7 @@ it('an empty log beside existing jobs does not ask to connect a client', async (
   host.handlers.adds = () => addsPage([]);
   host.handlers.overview = () => overview({ counts: { ...overview().counts, adds: 0, logged: 0 } });
   render(App);
-  await waitFor(() =>
-    expect(screen.getByTestId('adds.empty').textContent).toMatch(
-      /The add log is empty/,
-    ),
-  );
+  await waitFor(() => expect(screen.getByTestId('adds.empty').textContent).toMatch(/The add log is empty/));
 });
 
 it('the filter is asked of the broker; a mistake is marked and shows no rows', async () => {

@@ -42,7 +42,8 @@ function reset(store: object): void {
 
 let timeouts: MockInstance<typeof setTimeout>;
 
-beforeEach(() => {
+beforeEach(async () => {
+  (await import('../lib/settings.svelte')).settings.opensAlerts = false;
   timeouts = vi.spyOn(globalThis, 'setTimeout');
 });
 

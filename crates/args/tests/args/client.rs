@@ -112,6 +112,7 @@ fn each_command_reads_its_own_flags() {
     let change = |change, id, state: Option<JobState>, words: &str| {
         let (states, search) = (state.into_iter().collect(), search(words));
         Operation::Change(ChangeOptions {
+            copies_of: None,
             change,
             queue: queue(),
             id,

@@ -1,9 +1,11 @@
 //! Gathers the same facts for the adds of every library. Recording stores only what would be lost, and reading derives the rest.
 
+use crate::common::limits::LOGGED_OWNER_DATA_BYTES_MAX;
 use crate::observe::add_log::{AddEntry, AddLog, AddSource, LoggedAdd};
 use crate::observe::add_ring::Ring;
 use crate::observe::job_index::Name;
 use crate::observe::scripted::{ScriptedAdd, options_to_json};
+use onceover_backend::incidental::only_differences;
 use onceover_backend::trace::{
     AddOptions, AddTrace, Expiry, Feature, JobEvent, JobEventKind, KeyEnd, Library, PreviousJob, has_started,
 };
@@ -12,6 +14,7 @@ use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState as EngineState;
 use onceover_engine::model::key::{DecisionCode as Code, FreedBy, ObservedKey, ObservedOwner};
+use onceover_wire::json::to_json;
 
 impl AddEntry {
     /// Returns `None` if the decision is unknown.
@@ -48,7 +51,19 @@ impl AddEntry {
         // The broker's own adds are meant to follow an earlier job.
         let previous = trace.previous.filter(|_| !matches!(self.source, AddSource::Broker));
         let end = self.record.as_ref().and_then(|record| record.end()).map(Box::new);
-        AddTrace { is_late: self.is_late, job: self.job.clone(), previous, end, ..trace }
+        let incidental_fields = self.incidental_fields().unwrap_or_default();
+        AddTrace { is_late: self.is_late, job: self.job.clone(), previous, end, incidental_fields, ..trace }
+    }
+
+    fn incidental_fields(&self) -> Option<Vec<String>> {
+        if let Some(add) = self.scripted() {
+            let kept = add.existing_data.as_ref()?.text()?;
+            let sent = add.data.as_ref()?.text()?;
+            return (kept.len().max(sent.len()) <= LOGGED_OWNER_DATA_BYTES_MAX).then(|| only_differences(sent, kept));
+        }
+        let record = self.decided().filter(|record| record.decision.facts.data_differs)?;
+        let kept = self.owner_data.as_deref().filter(|_| self.data_bytes <= LOGGED_OWNER_DATA_BYTES_MAX)?;
+        Some(only_differences(&to_json(record.add.data.as_deref()?), &to_json(kept)))
     }
 
     /// Returns the add as a backend reports it. A bunqueue add lacks its payload and explanation.
@@ -129,7 +144,12 @@ fn scripted_trace(add: &ScriptedAdd) -> AddTrace {
     let json =
         |options: &Option<Payload>| options_to_json(options.as_deref()?).text()?.parse::<serde_json::Value>().ok();
     let options = add.library.zip(json(&add.options)).map(|(library, options)| {
-        Box::new(job_options::parse(library, &options, json(&add.existing_options).as_ref()))
+        let age_ms = add.existing_at.map(|at| add.at.since(at).0);
+        Box::new(job_options::parse(
+            library,
+            &options,
+            json(&add.existing_options).as_ref().map(|existing| (existing, age_ms)),
+        ))
     });
     AddTrace {
         library: add.library,
@@ -185,6 +205,7 @@ pub(crate) fn link_scripted(log: &AddLog, add: &mut ScriptedAdd) {
     {
         if first.options != add.options {
             add.existing_options.clone_from(&first.options);
+            add.existing_at = Some(first.at);
         }
         if add.is_owner_gone
             && first.key == add.key

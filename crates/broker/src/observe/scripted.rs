@@ -79,6 +79,9 @@ pub struct ScriptedAdd {
     /// The options of the returned job's add, if they were sent differently.
     #[serde(with = "payload_as_hex", skip_serializing_if = "Option::is_none")]
     pub existing_options: Option<Payload>,
+    /// When that add was made.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub existing_at: Option<Timestamp>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub library: Option<Library>,
     /// `None` if the key was free.

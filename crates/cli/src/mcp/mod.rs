@@ -35,8 +35,7 @@ use tokio::sync::Mutex;
 const INSTRUCTIONS: &str = "\
 Onceover explains the decision for each add (a request to create a job in a queue). An add with a deduplication key normally creates \
 no job while another job holds that key. A stuck key never expires, and blocks new jobs until it is released. Call explain_key first \
-if an add with a known key or job ID created no job. Call list_keys with stuck: true if jobs are missing. Call \
-list_queues if jobs are not running.";
+if an add with a known key or job ID created no job. Otherwise, call check to find out what is wrong.";
 
 const SERVER_CHANGED: &str = "The server at this address was restarted or replaced since this session began, so earlier \
 results may not apply to it. Changes are refused until the MCP server is restarted.";

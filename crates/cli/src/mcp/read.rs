@@ -6,11 +6,12 @@ use crate::mcp::guard::with_warnings;
 use crate::mcp::response::{self, Range, Response, error_message, list};
 use crate::mcp::{McpServer, suggest};
 use crate::search::{self, JobMatcher};
-use crate::{queues, why};
+use crate::{check, queues, why};
 use onceover_actions::jobs;
+use onceover_args::check::CheckOptions;
 use onceover_args::choice::parse_state;
 use onceover_args::jobs::SearchText;
-use onceover_backend::{Add, AddsMode, Backend, Job, JobIdScope, JobsQuery, Key, KeyHealth, Queue};
+use onceover_backend::{Add, AddsMode, Backend, Instant, Job, JobIdScope, JobsQuery, Key, KeyHealth, Queue};
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;
@@ -88,8 +89,26 @@ pub struct JobArgs {
     removed: bool,
 }
 
+#[derive(Deserialize, schemars::JsonSchema)]
+pub struct CheckArgs {
+    /// Check only this queue.
+    queue: Option<String>,
+}
+
 #[tool_router(router = read_tools, vis = "pub(super)")]
 impl McpServer {
+    #[tool(
+        title = "Find what is wrong",
+        description = "Lists stuck keys and job IDs, queues that are not moving, and likely bugs such as queued copies, most serious first, each with an example and its fix.",
+        annotations(read_only_hint = true)
+    )]
+    async fn check(&self, Parameters(args): Parameters<CheckArgs>) -> Response {
+        let options = CheckOptions { queue: args.queue, ..CheckOptions::default() };
+        let deadline = Some(Instant::now() + response::SEARCH_TIME_MAX);
+        let report = check::report::read(&self.backend, &self.address, &options, deadline).await;
+        Ok(check::command::as_text(&report.map_err(error_message)?))
+    }
+
     #[tool(
         title = "Find held and stuck deduplication keys",
         description = "Lists held deduplication keys and the job IDs of retained jobs that block adds, with each row's kind, owner, remaining TTL and whether it is stuck.",

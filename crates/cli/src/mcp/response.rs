@@ -28,7 +28,7 @@ const ROW_VALUE_BYTES_MAX: usize = 500;
 const VALUE_BYTES_MAX: usize = 8_000;
 const LINE_BYTES_MAX: usize = 2_000;
 /// Time limit for a search. Clients time out after a minute.
-const SEARCH_TIME_MAX: Duration = Duration::from_secs(20);
+pub const SEARCH_TIME_MAX: Duration = Duration::from_secs(20);
 
 const TRUNCATED_VALUES_NOTE: &str = "Long values are truncated. show_job returns more of one job, and `onceoverd jobs --json` \
 or `onceoverd adds --json` prints values in full.";

@@ -57,6 +57,13 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
+/// Returns whether two adds that are `age` apart computed their delays from the same time. Requests take a moment to arrive.
+#[must_use]
+pub fn is_same_due_time(earlier_delay: Millis, age: Millis, delay: Millis) -> bool {
+    const TOLERANCE_MS: u64 = 1_000;
+    delay < earlier_delay && delay.0.saturating_add(age.0).abs_diff(earlier_delay.0) < TOLERANCE_MS
+}
+
 impl JobSpec {
     /// Creates a spec with the default options from docs/protocol.md, "Adding jobs".
     #[must_use]
@@ -80,7 +87,7 @@ impl JobSpec {
     /// Returns whether this spec has options that `other` lacks, which deduplicating against that job would discard. Ignores
     /// identifiers, client timestamps and flow links.
     #[must_use]
-    pub fn has_options_missing_from(&self, other: &JobSpec) -> bool {
+    pub fn has_options_missing_from(&self, other: &JobSpec, age_of_other: Millis) -> bool {
         let rare = |job: &JobSpec| {
             let rare = job.rare.as_deref();
             rare.map_or_else(Default::default, |rare| (rare.timeout, rare.ttl, rare.stall_timeout, rare.tags.clone()))
@@ -91,7 +98,9 @@ impl JobSpec {
         let none = (None, None, None, Vec::new());
         let requested = rare(self);
         (self.priority != other.priority && self.priority != 0)
-            || (self.delay != other.delay && self.delay != Millis(0))
+            || (self.delay != other.delay
+                && self.delay != Millis(0)
+                && !is_same_due_time(other.delay, age_of_other, self.delay))
             || self.max_attempts != other.max_attempts
             || (self.backoff != other.backoff && self.backoff != Backoff::default())
             || (self.lifo && !other.lifo)

@@ -356,15 +356,18 @@ fn a_dry_run_predicts_the_add() {
 #[test]
 fn discarded_options_of_a_duplicate_are_reported() {
     let plain = new_job("q");
-    assert!(!plain.has_options_missing_from(&plain));
+    assert!(!plain.has_options_missing_from(&plain, Millis(0)));
     let urgent = JobSpec { priority: 5, ..new_job("q") };
-    assert!(urgent.has_options_missing_from(&plain));
-    assert!(!plain.has_options_missing_from(&urgent), "a repeat without options loses none");
+    assert!(urgent.has_options_missing_from(&plain, Millis(0)));
+    assert!(!plain.has_options_missing_from(&urgent, Millis(0)), "a repeat without options loses none");
     let limited = |timeout| {
         let rare = RareOptions { timeout: Some(Millis(timeout)), ..RareOptions::default() };
         JobSpec { rare: Some(Box::new(rare)), ..new_job("q") }
     };
-    assert!(limited(5).has_options_missing_from(&plain) && limited(5).has_options_missing_from(&limited(6)));
-    assert!(!limited(5).has_options_missing_from(&limited(5)));
-    assert!(JobSpec { lifo: true, ..new_job("q") }.has_options_missing_from(&plain));
+    assert!(
+        limited(5).has_options_missing_from(&plain, Millis(0))
+            && limited(5).has_options_missing_from(&limited(6), Millis(0))
+    );
+    assert!(!limited(5).has_options_missing_from(&limited(5), Millis(0)));
+    assert!(JobSpec { lifo: true, ..new_job("q") }.has_options_missing_from(&plain, Millis(0)));
 }

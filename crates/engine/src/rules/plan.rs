@@ -205,7 +205,7 @@ impl Engine {
         let facts = AddFacts {
             data_differs: found.fingerprint != self.fingerprint(add.data.as_ref()),
             ignored_fields_differ: false,
-            options_dropped: add.spec.has_options_missing_from(&found.spec),
+            options_dropped: add.spec.has_options_missing_from(&found.spec, now.since(found.created_at)),
             key_not_taken: add.dedup_key.is_some() && found.dedup_key.as_deref() != add.dedup_key.as_deref(),
             job_id_not_used: false,
         };
@@ -282,7 +282,8 @@ impl Engine {
         let facts = AddFacts {
             data_differs: differs && !ignored_fields_differ,
             ignored_fields_differ,
-            options_dropped: returned.is_some_and(|job| add.spec.has_options_missing_from(&job.spec)),
+            options_dropped: returned
+                .is_some_and(|job| add.spec.has_options_missing_from(&job.spec, now.since(job.created_at))),
             key_not_taken: false,
             job_id_not_used: returns && add.custom_id.is_some(),
         };

@@ -6,6 +6,7 @@
 pub mod add;
 pub mod alert_codes;
 mod excerpt;
+pub mod finding;
 pub mod flow;
 pub mod job;
 pub mod key;

@@ -8,6 +8,13 @@ const COMMAND_BYTES_MAX: usize = 8 * 1024;
 
 /// Builds `onceoverd NAME SERVER --flag VALUE OPERAND`. Returns `None` if a value cannot be passed as an argument.
 pub fn command(name: &str, server: &[String], flags: &[(&str, &str)], operand: &str) -> Option<String> {
+    let separator = if operand.starts_with('-') { " -- " } else { " " };
+    let line = format!("{}{separator}{}", flags_only(name, server, flags)?, quote(operand));
+    (!operand.contains('\0') && line.len() <= COMMAND_BYTES_MAX).then_some(line)
+}
+
+/// Works like [`command`], without an operand.
+pub fn flags_only(name: &str, server: &[String], flags: &[(&str, &str)]) -> Option<String> {
     let mut line = format!("onceoverd {name}");
     for argument in server {
         line += &format!(" {}", quote(argument));
@@ -16,9 +23,7 @@ pub fn command(name: &str, server: &[String], flags: &[(&str, &str)], operand: &
         let separator = if value.starts_with('-') { '=' } else { ' ' };
         line += &format!(" --{flag}{separator}{}", quote(value));
     }
-    line += if operand.starts_with('-') { " -- " } else { " " };
-    line += &quote(operand);
-    let has_nul = flags.iter().map(|(_, value)| *value).chain([operand]).any(|value| value.contains('\0'));
+    let has_nul = flags.iter().any(|(_, value)| value.contains('\0'));
     (!has_nul && line.len() <= COMMAND_BYTES_MAX).then_some(line)
 }
 

@@ -13,7 +13,7 @@ use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::result::add_not_found;
-use onceover_explain::api::view::{AddDetail, AddRow, ApiError, BulkPosition, Chip, IdKind};
+use onceover_explain::api::view::{AddDetail, AddRow, ApiError, BulkPosition, Chip, FactKind, IdKind};
 use onceover_explain::payload;
 use onceover_explain::rows::add::{AddFacts, explain_invalid_add};
 use onceover_explain::rows::remote::add_row;
@@ -96,13 +96,19 @@ pub fn row(entry: &AddEntry) -> AddRow {
         record.add.spec.rare.as_ref().is_some_and(|rare| rare.parent_id.is_some() || !rare.children_ids.is_empty());
     let is_generated = is_in_flow && row.id_kind == IdKind::JobId && row.chip == Chip::Created && is_uuid(&row.id_text);
     let row = if is_generated { AddRow { id_kind: IdKind::None, id_text: String::new(), ..row } } else { row };
+    let add = entry.to_add();
+    let mut notes = decision::facts(record, entry.took_us);
+    let mut warn = decision::warns(record);
+    if let Some(note) = decision::incidental_difference(&add) {
+        notes.retain(|fact| fact.kind != Some(FactKind::PayloadDiscarded));
+        notes.push(note);
+        warn = row.chip == Chip::Rejected || record.decision.other_queue.is_some();
+    }
+    notes.extend(decision::shared_notes(&add));
     AddRow {
         id_kind: if row.id_kind == IdKind::Key && record.add.spec.dedup.from_hash { IdKind::Hash } else { row.id_kind },
-        warn: decision::warns(record),
-        facts: decision::facts(record, entry.took_us)
-            .into_iter()
-            .chain(decision::shared_notes(&entry.to_add()))
-            .collect(),
+        warn,
+        facts: notes,
         bulk: record.bulk.filter(|(_, total)| *total > 1).map(|(index, total)| BulkPosition { index, total }),
         fault: entry.fault().map(|fault| fault.as_str().to_owned()),
         end: entry.record.as_ref().and_then(|record| record.end()).as_ref().map(end_view),

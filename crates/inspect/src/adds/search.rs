@@ -330,15 +330,24 @@ impl Results {
         self.set_next_cursor(marked.next().is_some());
     }
 
-    /// Fills the page with all entries except the older ticks of each schedule.
+    /// Fills the page with all entries except the older ticks of each schedule. A failed run keeps its own row.
     fn fill_with_grouped_ticks(&mut self, log: &AddLog, query: &ParsedQuery) {
-        let is_shown = |entry: &&AddEntry| log.ticks(entry).is_none_or(|ticks| ticks.newest == entry.seq);
-        self.grouped_ticks = log.older_ticks();
+        let is_older = |entry: &AddEntry| log.ticks(entry).is_some_and(|ticks| ticks.newest != entry.seq);
+        let has_failed = |entry: &AddEntry| {
+            entry.record.as_ref().is_some_and(|record| record.state == onceover_backend::JobState::Failed)
+        };
+        let is_shown = |entry: &&AddEntry| has_failed(entry) || !is_older(entry);
+        self.grouped_ticks =
+            log.older_ticks() - log.iter().filter(|entry| has_failed(entry) && is_older(entry)).count() as u64;
         self.matched = self.counts.all - self.grouped_ticks;
         self.newer = log.after(query.since.unwrap_or(u64::MAX)).filter(is_shown).count() as u64;
         let mut shown = log.before(query.after.map_or(u64::MAX, |after| after.seq)).filter(is_shown);
         for entry in shown.by_ref().take(query.limit) {
-            self.groups.push(log.ticks(entry).map(|ticks| AddGroup { first_seq: entry.seq, count: ticks.count }));
+            self.groups.push(
+                log.ticks(entry)
+                    .filter(|_| !is_older(entry))
+                    .map(|ticks| AddGroup { first_seq: entry.seq, count: ticks.count }),
+            );
             self.entries.push(entry.clone());
         }
         self.set_next_cursor(shown.next().is_some());

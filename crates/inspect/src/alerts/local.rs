@@ -1,5 +1,6 @@
 //! Checks the local broker for alerts periodically, and reports them to the UI, webhooks and the host program.
 
+use crate::alerts::local_findings::LocalFindings;
 use crate::alerts::local_jobs::{recently_failed, stuck_parent_ids, waiting_demo_jobs};
 use crate::alerts::local_keys::{self, WatchedKeys};
 use crate::history::charts;
@@ -19,10 +20,10 @@ use onceover_explain::api::view::{
     ActionResult, Alert, AlertCause, AlertKind, AlertSummary, AlertsView, ApiError, HistoryView, UndetectedAlert,
 };
 use onceover_explain::text::words::plural;
-use onceover_monitoring::alerts::AlertCauseExt;
 use onceover_monitoring::alerts::monitor::{Check, QueueMetrics};
 use onceover_monitoring::alerts::remote::RemoteTrackers;
 use onceover_monitoring::alerts::tracker::{Changes, Tracker, not_saved};
+use onceover_monitoring::alerts::{AlertCauseExt, MuteTarget};
 use parking_lot::Mutex;
 
 use std::path::PathBuf;
@@ -60,6 +61,7 @@ struct Local {
     /// Whether a change was made in the UI since the last check.
     is_outdated: AtomicBool,
     notify: OnceLock<Notifier>,
+    findings: LocalFindings,
 }
 
 struct State {
@@ -86,6 +88,7 @@ impl Alerts {
         broker.repeat(CHECK_INTERVAL, move || {
             let (alerts, server, health) = (alerts.clone(), handle.clone(), health.clone());
             async move {
+                alerts.local.findings.refresh(&server, &health).await;
                 // A check fails only if the broker has stopped.
                 let _ = alerts.check(&server, &health).await;
                 let _ = server.broker().run_blocking(move || alerts.remote.save_abandoned()).await;
@@ -100,11 +103,13 @@ impl Alerts {
 
     /// Makes the next request run a check, so that a fixed alert disappears at once.
     pub fn invalidate(&self) {
+        self.local.findings.end_pause();
         self.local.is_outdated.store(true, Ordering::Relaxed);
     }
 
     /// Returns the number of active alerts, and the alerts by cause.
     pub async fn summary(&self, server: &LocalServer, health: &HealthCache) -> (AlertSummary, Vec<Alert>) {
+        self.local.findings.record_request();
         // If the broker has stopped, the overview reports why.
         let _ = self.refresh(server, health, Duration::MAX).await;
         self.local.summary.lock().clone()
@@ -113,9 +118,12 @@ impl Alerts {
     pub async fn view(&self, server: &LocalServer, health: &HealthCache) -> Result<AlertsView, ApiError> {
         let broker = server.broker();
         health.get(broker).await?;
-        self.refresh(server, health, REQUEST_MAX_AGE).await?;
+        self.local.findings.record_request();
+        let has_new_findings = self.local.findings.refresh(server, health).await;
+        self.refresh(server, health, if has_new_findings { Duration::ZERO } else { REQUEST_MAX_AGE }).await?;
         let (revision, now) = (broker.revision(), broker.now().0);
         let mut view = self.with_state(broker, move |state| state.tracker.view(revision, now)).await?;
+        view.undetected.extend(self.local.findings.latest().and_then(|findings| findings.undetected()));
         let gap = |title: &str, reason: String| UndetectedAlert { title: title.to_owned(), reason };
         match server.databases().await {
             Ok(databases) if databases.values().all(|database| database.local_counts().queues == 0) => {}
@@ -162,12 +170,12 @@ impl Alerts {
         &self,
         server: &LocalServer,
         health: &HealthCache,
-        (queue, muted, for_ms): (String, bool, Option<u64>),
+        (target, muted, for_ms): (MuteTarget, bool, Option<u64>),
     ) -> Outcome {
         let broker = server.broker();
         self.refresh(server, health, Duration::MAX).await?;
         let now = broker.now().0;
-        let result = self.with_state(broker, move |state| state.tracker.mute_queue(queue, muted, for_ms, now)).await?;
+        let result = self.with_state(broker, move |state| state.tracker.mute_queue(target, muted, for_ms, now)).await?;
         broker.notify_external_change();
         result
     }
@@ -271,10 +279,19 @@ impl Local {
         });
         let queues = local_queue::all(core).map(metrics).chain(scripted);
         let is_starting = core.now.since(core.data_opened_at()).0 < WORKER_RESTART_MS;
-        let queues = queues.map(|queue| QueueMetrics { is_starting, ..queue }).collect();
+        let findings = self.findings.latest();
+        let of = |queue: &str| findings.as_ref().map(|findings| findings.of(queue)).unwrap_or_default();
+        let queues = queues.map(|queue| QueueMetrics { is_starting, findings: of(&queue.queue), ..queue }).collect();
         Snapshot {
             number: self.snapshots.fetch_add(1, Ordering::Relaxed),
-            check: Check { now: core.now.0, queues, lacks_queues, lacks_keys, counts_from_zero: true },
+            check: Check {
+                now: core.now.0,
+                queues,
+                lacks_queues,
+                lacks_keys,
+                lacks_findings: findings.is_none(),
+                counts_from_zero: true,
+            },
             muted_causes: core.muted_alerts(),
             opened_at: core.data_opened_at(),
         }

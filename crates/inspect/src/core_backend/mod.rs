@@ -4,6 +4,7 @@ mod flows;
 mod jobs;
 mod keys;
 mod purge;
+mod queued;
 mod row_source;
 pub mod single_job;
 
@@ -19,9 +20,10 @@ use onceover_backend::{
 use onceover_broker::{BrokerDown, BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, QueueCommand};
 use onceover_engine::api::reply::Reply;
+use onceover_engine::model::ids::JobId;
 use std::sync::Arc;
 
-/// Reads only what a plan needs. The UI's lists and details come from the engine's indexes, and its adds and payload edits have
+/// Reads only what a plan or a search for copies needs. The UI's lists and details come from the engine's indexes, and its adds and payload edits have
 /// MessagePack values and options that [`Writer`] cannot express.
 struct CoreBackend(BrokerHandle);
 
@@ -92,12 +94,15 @@ impl Backend for CoreBackend {
         Ok(keys::find(&self.0, vec![(queue.to_owned(), key.to_owned())]).await?.pop().flatten())
     }
 
-    fn jobs(&self, _query: JobsQuery) -> Box<dyn Pages<Job>> {
-        Box::new(Failing(unsupported()))
+    fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
+        Box::new(queued::UnfinishedJobs::new(self.0.clone(), query))
     }
 
-    async fn job(&self, _queue: &str, _id: &str) -> Result<Option<JobDetail>> {
-        Err(unsupported())
+    async fn job(&self, _queue: &str, id: &str) -> Result<Option<JobDetail>> {
+        let id = JobId::parse(id);
+        let found =
+            read(&self.0, move |core| core.engine.job_by_id(&id).map(|job| queued::describe(core, job))).await?;
+        Ok(found.map(|found| JobDetail { job: queued::with_data(found), ..JobDetail::default() }))
     }
 
     async fn related_job(&self, _name: &str) -> Result<Option<JobDetail>> {

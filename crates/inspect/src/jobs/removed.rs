@@ -9,7 +9,7 @@ use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::JobId;
 use onceover_explain::api::request::{JobsQuery, RemovedJobs};
 use onceover_explain::api::result::bad_request;
-use onceover_explain::api::view::{ApiError, JobDetail, JobKey, JobRow, JobsPage, Removal};
+use onceover_explain::api::view::{Action, ActionStatus, ApiError, JobDetail, JobKey, JobRow, JobsPage, Removal};
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::limits::{LOG_STEP_MAX, PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
 use onceover_explain::rows::job::{Field, JobFacts, parse_filter};
@@ -197,7 +197,13 @@ pub async fn detail(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiE
         let entry = find(core, &id)?;
         let row = row(entry, &facts(core, entry, None, None)?);
         let options = entry.decided().map(|record| options(&record.add.spec, entry.key()));
-        let can = Vec::from_iter(crate::adds::flow::status(core.add_log, entry.seq));
+        let mut can = Vec::from_iter(crate::adds::flow::status(core.add_log, entry.seq));
+        if !can.is_empty() {
+            can.push(ActionStatus::new(
+                Action::Replay,
+                Some("The job belongs to a flow. Replay the whole flow instead.".to_owned()),
+            ));
+        }
         Some((entry.recorded_job()?, row, options, can, core.revision, core.now.0))
     })
     .await?

@@ -191,6 +191,10 @@ pub(crate) fn add_row(add: &Add) -> Value {
         ),
         ("end", add.trace.end.as_ref().map(|end| json!(end))),
         ("overwrittenData", parse(add.trace.overwritten.as_ref().map(|job| &job.data))),
+        (
+            "library",
+            add.trace.library.filter(|library| library.system == onceover_backend::System::Bull).map(|_| "bull".into()),
+        ),
         ("fault", add.fault.as_deref().map(Value::from)),
         ("payloadDiscarded", add.is_payload_discarded.then_some(Value::Bool(true))),
     ];

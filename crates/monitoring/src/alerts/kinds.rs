@@ -5,8 +5,9 @@ use onceover_backend::MAX_WAIT_MS;
 use onceover_broker::alert_store::LoggedAlert;
 use onceover_engine::time::Millis;
 use onceover_explain::api::view::{
-    AlertCause, AlertEnd, AlertFix, AlertFixAction, AlertKind, KeyAlertCode, PastAlert, Severity,
+    ActiveAlert, AlertCause, AlertEnd, AlertFix, AlertFixAction, AlertKind, KeyAlertCode, PastAlert, Severity,
 };
+use onceover_explain::rows::finding::Finding;
 use onceover_explain::text::words::{code, count, period, plural, queue_name, spelled_duration, visible};
 use strum::VariantArray;
 
@@ -36,7 +37,16 @@ impl AlertKindExt for AlertKind {
 
     fn key_codes(self) -> &'static [KeyAlertCode] {
         match self {
-            AlertKind::NoWorker | AlertKind::FailuresRise | AlertKind::LongWait | AlertKind::StoppedSchedules => &[],
+            AlertKind::NoWorker
+            | AlertKind::FailuresRise
+            | AlertKind::LongWait
+            | AlertKind::StoppedSchedules
+            | AlertKind::StuckQueue
+            | AlertKind::MissingValue
+            | AlertKind::CompletedId
+            | AlertKind::LostChange
+            | AlertKind::QueuedCopies
+            | AlertKind::UnknownOption => &[],
             AlertKind::StuckKeys => &[KeyAlertCode::OwnerMissing, KeyAlertCode::OwnerEnded],
             AlertKind::StuckJobIds => &[KeyAlertCode::Retained],
             AlertKind::BlockedKeys => &[KeyAlertCode::Blocked],
@@ -57,12 +67,25 @@ impl AlertKindExt for AlertKind {
             AlertKind::FailuresRise => Some(AlertCause::FailuresRise),
             AlertKind::LongWait => Some(AlertCause::LongWait),
             AlertKind::PostponedJobs => Some(AlertCause::PostponedJobs),
-            AlertKind::WorkerGone | AlertKind::LeaseLost | AlertKind::Twin | AlertKind::StoppedSchedules => None,
+            AlertKind::WorkerGone
+            | AlertKind::LeaseLost
+            | AlertKind::Twin
+            | AlertKind::StoppedSchedules
+            | AlertKind::StuckQueue
+            | AlertKind::MissingValue
+            | AlertKind::CompletedId
+            | AlertKind::LostChange
+            | AlertKind::QueuedCopies
+            | AlertKind::UnknownOption => None,
         }
     }
 
     fn severity(self) -> Severity {
-        if self <= AlertKind::FailuresRise { Severity::Error } else { Severity::Warn }
+        if self <= AlertKind::FailuresRise || self == AlertKind::MissingValue {
+            Severity::Error
+        } else {
+            Severity::Warn
+        }
     }
 
     fn label(self) -> &'static str {
@@ -79,6 +102,12 @@ impl AlertKindExt for AlertKind {
             AlertKind::WorkerGone => "Worker disconnected",
             AlertKind::LeaseLost => "Repeated stalls",
             AlertKind::Twin => "Shared keys",
+            AlertKind::StuckQueue => "Work held up",
+            AlertKind::MissingValue => "Missing value in a key or ID",
+            AlertKind::CompletedId => "Adds blocked by a completed job",
+            AlertKind::LostChange => "Lost changes",
+            AlertKind::QueuedCopies => "Queued copies",
+            AlertKind::UnknownOption => "Unknown option",
         }
     }
 
@@ -88,6 +117,12 @@ impl AlertKindExt for AlertKind {
             AlertKind::NoWorker | AlertKind::FailuresRise | AlertKind::LongWait | AlertKind::PostponedJobs => {
                 format!("{} on {queue}", self.label())
             }
+            AlertKind::StuckQueue
+            | AlertKind::MissingValue
+            | AlertKind::CompletedId
+            | AlertKind::LostChange
+            | AlertKind::QueuedCopies
+            | AlertKind::UnknownOption => format!("{} in {queue}", self.label()),
             AlertKind::StuckKeys => format!("{} in {queue}", plural(affected, "stuck key")),
             AlertKind::StuckJobIds => format!("{} in {queue}", plural(affected, "stuck job ID")),
             AlertKind::StoppedSchedules => format!("{} in {queue}", plural(affected, "stopped schedule")),
@@ -116,18 +151,33 @@ impl AlertKindExt for AlertKind {
             AlertKind::StuckJobIds => format!("peak: {}", plural(affected, "job ID")),
             AlertKind::WorkerGone | AlertKind::LeaseLost => format!("{jobs} interrupted"),
             AlertKind::Twin => format!("{keys} shared"),
+            AlertKind::StuckQueue => String::new(),
+            AlertKind::MissingValue => format!("peak: {keys}"),
+            AlertKind::CompletedId | AlertKind::QueuedCopies => format!("peak: {jobs}"),
+            AlertKind::LostChange | AlertKind::UnknownOption => format!("peak: {}", plural(affected, "add")),
             AlertKind::StoppedSchedules => format!("peak: {}", plural(affected, "schedule")),
         }
     }
 }
 
 impl Problem {
+    pub(super) fn severity(&self) -> Severity {
+        if self.findings.iter().any(Finding::is_error) { Severity::Error } else { self.kind.severity() }
+    }
+
     /// States the consequence and the fix.
     pub(super) fn text(&self) -> String {
         let jobs = plural(self.count, "job");
         let key = self.key.as_deref().map(code).unwrap_or_default();
         let pick = |one: &str, many: &str| if self.count == 1 { one } else { many }.replace("{key}", &key);
         match self.kind {
+            // Each finding has its own text.
+            AlertKind::StuckQueue
+            | AlertKind::MissingValue
+            | AlertKind::CompletedId
+            | AlertKind::LostChange
+            | AlertKind::QueuedCopies
+            | AlertKind::UnknownOption => self.cause.clone().unwrap_or_default(),
             AlertKind::NoWorker => format!("{jobs} {} waiting. Start a worker for this queue.", pick("is", "are")),
             AlertKind::FailuresRise => format!(
                 "{jobs} failed permanently in the last {}. Check their errors before you retry them.",
@@ -180,7 +230,10 @@ impl Problem {
     pub(super) fn fix(&self) -> AlertFix {
         let is_one = self.count == 1;
         let (action, label) = match self.kind {
-            AlertKind::NoWorker => (AlertFixAction::ViewQueue, "View queue"),
+            AlertKind::NoWorker | AlertKind::StuckQueue => (AlertFixAction::ViewQueue, "View queue"),
+            AlertKind::QueuedCopies => (AlertFixAction::KeepOneCopy, "Keep one copy…"),
+            AlertKind::LostChange | AlertKind::UnknownOption => (AlertFixAction::ViewAdds, "View adds"),
+            AlertKind::MissingValue | AlertKind::CompletedId => (AlertFixAction::ViewKeys, "Explain"),
             AlertKind::FailuresRise => (AlertFixAction::ViewFailedJobs, "View failed jobs"),
             AlertKind::LongWait => (AlertFixAction::ViewWaitingJobs, "View waiting jobs"),
             AlertKind::StuckKeys | AlertKind::RenewedKeys if is_one => (AlertFixAction::ReleaseKeys, "Release key…"),
@@ -199,6 +252,22 @@ impl Problem {
         let queue = self.queue.replace('\\', "\\\\").replace('"', "\\\"");
         let filter = (!codes.is_empty()).then(|| format!("queue:=\"{queue}\" alert:{}", codes.join(",")));
         AlertFix { action, label: label.to_owned(), filter, key: self.key.clone().filter(|_| is_one) }
+    }
+}
+
+/// Turns the alert about all findings of one kind into the row of one finding.
+pub(super) fn finding_alert(finding: &Finding, alert: ActiveAlert) -> ActiveAlert {
+    let (key, filter) = match finding.kind() {
+        AlertKind::QueuedCopies => (Some(finding.pattern.clone()), None),
+        AlertKind::LostChange => (None, Some("late:true".to_owned())),
+        AlertKind::UnknownOption => (None, None),
+        _ => (Some(finding.example.clone()), None),
+    };
+    ActiveAlert {
+        severity: if finding.is_error() { Severity::Error } else { Severity::Warn },
+        text: format!("{} {}", finding.problem(), finding.fix()),
+        fix: AlertFix { key, filter, ..alert.fix },
+        ..alert
     }
 }
 

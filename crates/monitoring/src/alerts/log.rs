@@ -57,7 +57,11 @@ impl AlertLog {
             has_changed |= is_new;
             self.active.insert(id, OpenAlert { problem, record, is_resumed });
         }
-        let is_unknown = |kind: AlertKind| check.lacks_queues || (check.lacks_keys && !kind.key_codes().is_empty());
+        let is_unknown = |kind: AlertKind| {
+            check.lacks_queues
+                || (check.lacks_keys && !kind.key_codes().is_empty())
+                || (check.lacks_findings && kind >= AlertKind::MissingValue)
+        };
         self.resumable.retain(|(kind, _), _| is_unknown(*kind));
         for (id, OpenAlert { record, .. }) in previous {
             has_changed = true;

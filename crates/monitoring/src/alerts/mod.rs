@@ -12,6 +12,7 @@ mod sampler;
 pub mod tracker;
 
 pub use kinds::AlertKindExt;
+pub use mutes::MuteTarget;
 pub use notifications::AlertCauseExt;
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use onceover_backend::{JobState, Key, KeyKind, Queue, QueueStatus, WORKER_RESTART_MS};
 use onceover_explain::api::view::AlertKind;
+use onceover_explain::rows::finding::Finding;
 use onceover_explain::text::queue_health::explain;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -24,6 +25,8 @@ pub struct Check {
     /// Whether a remote server's queues, or its keys, have not all been read yet.
     pub lacks_queues: bool,
     pub lacks_keys: bool,
+    /// Whether the search for findings has not run yet.
+    pub lacks_findings: bool,
     /// Whether the counters of a queue that was not in the previous check started at zero.
     pub counts_from_zero: bool,
 }
@@ -51,6 +54,9 @@ pub struct QueueMetrics {
     /// The generation and the time of failure of recently failed jobs. Empty for a remote server.
     pub failed_jobs: Vec<(u64, i64)>,
     pub keys: BTreeMap<AlertKind, AffectedKeys>,
+    pub findings: Vec<Finding>,
+    /// Explains a long-running job or a partial resume, which matter even if no job is ready.
+    pub obstacle: Option<String>,
 }
 
 impl QueueMetrics {
@@ -69,6 +75,9 @@ impl QueueMetrics {
             ready,
             held_up: health.held_up_since.and_then(|since| Some((since, explain(queue, health.status, now)?))),
             has_worker: health.status != QueueStatus::NoWorkers,
+            obstacle: explain(queue, health.status, now).filter(|_| {
+                health.is_stuck && matches!(health.status, QueueStatus::LongRunning | QueueStatus::PartlyResumed)
+            }),
             pulled: queue.count(JobState::Completed) + queue.count(JobState::Failed),
             completed: reported(JobState::Completed),
             failed: reported(JobState::Failed),
@@ -124,6 +133,8 @@ pub(super) struct Problem {
     pub key: Option<String>,
     /// See [`AffectedKeys::cause`].
     pub cause: Option<String>,
+    /// The rows of an alert about patterns.
+    pub findings: Vec<Finding>,
 }
 
 /// A queue's state carried over between checks.
@@ -237,6 +248,7 @@ impl QueueHistory {
             is_in_grace_period: false,
             key: None,
             cause: None,
+            findings: Vec::new(),
         };
         if let Some((no_worker_since, since)) = self.no_worker_since.zip(self.unserved_since) {
             problems.push(Problem {
@@ -250,6 +262,22 @@ impl QueueHistory {
                 cause: Some(cause),
                 is_in_grace_period: metrics.is_starting,
                 ..problem(AlertKind::LongWait, metrics.ready, since)
+            });
+        } else if let Some(cause) = metrics.obstacle.clone() {
+            let is_in_grace_period = metrics.is_starting;
+            problems.push(Problem {
+                cause: Some(cause),
+                is_start_known: false,
+                is_in_grace_period,
+                ..problem(AlertKind::StuckQueue, 1, now)
+            });
+        }
+        for findings in metrics.findings.chunk_by(|a, b| a.kind() == b.kind()) {
+            let count = findings.iter().map(|finding| finding.count).sum();
+            problems.push(Problem {
+                is_start_known: false,
+                findings: findings.to_vec(),
+                ..problem(findings[0].kind(), count, now)
             });
         }
         if let Some((since, peak)) = self.failing {

@@ -1,9 +1,9 @@
 //! The alerts, mutes and queue samples of one server, and when they are saved.
 
-use crate::alerts::kinds::{AlertKindExt, past_alert};
+use crate::alerts::kinds::{AlertKindExt, finding_alert, past_alert};
 use crate::alerts::log::{AlertLog, OpenAlert};
 use crate::alerts::monitor::{Check, MINUTE, Monitor};
-use crate::alerts::mutes::Mutes;
+use crate::alerts::mutes::{MuteTarget, Mutes};
 use crate::alerts::notifications::{AlertCauseExt, AlertsByCause, Notifications};
 use crate::alerts::sampler::Sampler;
 use crate::history::charts::{add_samples, period};
@@ -196,14 +196,16 @@ impl Tracker {
     pub fn view(&mut self, revision: u64, now: i64) -> AlertsView {
         self.load_mutes();
         self.apply_mutes(now);
-        let mut active: Vec<&OpenAlert> = self.log.active.values().collect();
-        active.sort_by_key(|open| {
-            (self.mutes.covers(&open.problem), Reverse((open.problem.kind.severity(), open.record.started_at)))
-        });
+        let mut active: Vec<ActiveAlert> = self.log.active.values().flat_map(|open| self.active_alerts(open)).collect();
+        active.sort_by_key(|alert| (alert.muted, Reverse((alert.severity, alert.started_at))));
         let more_active = active.len().saturating_sub(LISTED_MAX) as u64;
-        let active = active.into_iter().take(LISTED_MAX).map(|open| self.active_alert(open)).collect();
+        active.truncate(LISTED_MAX);
         let resolved = self.past_alerts(now - RESOLVED_PERIOD);
-        let muted_queue = |(queue, until): (&String, &Option<i64>)| MutedQueue { queue: queue.clone(), until: *until };
+        let muted_queue = |((queue, kind), until): (&MuteTarget, &Option<i64>)| MutedQueue {
+            queue: queue.clone(),
+            only: kind.map(|kind| (kind, kind.label().to_owned())),
+            until: *until,
+        };
         let muted_cause = |cause: &AlertCause| MutedCause { cause: *cause, title: cause.title().to_owned() };
         AlertsView {
             revision,
@@ -250,14 +252,14 @@ impl Tracker {
         view.notes.extend(read_error.map(|error| format!("Earlier queue depths and alerts are missing. {error}")));
     }
 
-    pub fn mute_queue(&mut self, queue: String, muted: bool, for_ms: Option<u64>, now: i64) -> Outcome {
+    pub fn mute_queue(&mut self, target: MuteTarget, muted: bool, for_ms: Option<u64>, now: i64) -> Outcome {
         self.load_mutes();
         self.mutes.expire(now);
-        let (mute, message) = self.mutes.plan(queue, muted, for_ms, now)?;
+        let (mute, message) = self.mutes.plan(&target, muted, for_ms, now)?;
         if let Err(error) = self.file.set_mute(&mute, now) {
             return Ok(not_saved(&error));
         }
-        self.mutes.queues.insert(mute.name, mute.until);
+        self.mutes.queues.insert(target, mute.until);
         self.apply_mutes(now);
         Ok(done(message))
     }
@@ -302,20 +304,22 @@ impl Tracker {
         // An alert that was muted may never have been announced.
         self.log.active.values_mut().for_each(|open| open.is_resumed &= !self.mutes.covers(&open.problem));
         let alerts = || unmuted(&self.log, &self.mutes);
-        let severity = alerts().map(|open| open.problem.kind.severity()).max();
-        self.summary = AlertSummary { count: alerts().count() as u64, severity };
+        let severity = alerts().map(|open| open.problem.severity()).max();
+        self.summary =
+            AlertSummary { count: alerts().map(|open| open.problem.findings.len().max(1) as u64).sum(), severity };
         self.notifications.list(alerts());
     }
 
     /// Muted alerts are left out, so that they do not wake an idle UI.
     fn visible_state(&self) -> impl PartialEq + use<> {
-        let alerts = unmuted(&self.log, &self.mutes)
-            .map(|open| (open.problem.kind, open.problem.queue.clone(), open.problem.count));
+        let alerts = unmuted(&self.log, &self.mutes).map(|open| {
+            (open.problem.kind, open.problem.queue.clone(), open.problem.count, open.problem.findings.len())
+        });
         (alerts.collect::<Vec<_>>(), self.mutes.clone(), self.save_error.clone())
     }
 
-    fn active_alert(&self, OpenAlert { problem, record, .. }: &OpenAlert) -> ActiveAlert {
-        ActiveAlert {
+    fn active_alerts(&self, OpenAlert { problem, record, .. }: &OpenAlert) -> Vec<ActiveAlert> {
+        let alert = ActiveAlert {
             kind: problem.kind,
             queue: problem.queue.clone(),
             cause: problem.kind.cause(),
@@ -326,7 +330,11 @@ impl Tracker {
             start_known: record.is_start_known,
             muted: self.mutes.covers(problem),
             fix: problem.fix(),
+        };
+        if problem.findings.is_empty() {
+            return vec![alert];
         }
+        problem.findings.iter().map(|finding| finding_alert(finding, alert.clone())).collect()
     }
 
     fn past_alerts(&mut self, since: i64) -> Vec<LoggedAlert> {

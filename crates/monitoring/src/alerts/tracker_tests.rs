@@ -180,7 +180,7 @@ fn unread_keys_do_not_resolve_an_alert() {
 #[test]
 fn a_muted_alert_is_logged_and_is_announced_when_the_mute_ends() {
     let folder = Folder::new();
-    assert!(folder.start().mute_queue("q".to_owned(), true, Some(20 * MINUTE as u64), 0).unwrap().ok);
+    assert!(folder.start().mute_queue(("q".to_owned(), None), true, Some(20 * MINUTE as u64), 0).unwrap().ok);
     let mut tracker = folder.start();
     assert_eq!(run(&mut tracker, 0..15, |minute| queue(1, minute == 5)), []);
     let view = tracker.view(0, 15 * MINUTE);
@@ -228,7 +228,7 @@ fn alerts_stay_in_memory_while_the_file_cannot_be_written() {
     let view = tracker.view(0, 6 * MINUTE);
     assert_eq!(view.resolved.len(), 1);
     assert!(view.storage_error.unwrap().starts_with("Alerts are kept only until Onceover stops. Cannot use"));
-    assert!(!tracker.mute_queue("q".to_owned(), true, None, 6 * MINUTE).unwrap().ok);
+    assert!(!tracker.mute_queue(("q".to_owned(), None), true, None, 6 * MINUTE).unwrap().ok);
 
     std::fs::remove_dir(folder.file()).unwrap();
     tracker.save();

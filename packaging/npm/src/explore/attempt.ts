@@ -152,6 +152,7 @@ export class Attempt {
     this.#pendingCall = undefined;
     const jobs = call.kind === 'add' && outcome.status === 'fulfilled' ? addedJobs(outcome.value) : [];
     point.identities = jobs.flatMap((job) => identityOf(job) ?? []);
+    point.queues = jobs.map((job) => job.queueName);
     if (choice) {
       const goal = { choice, isNested: isInHandler, horizonMs: this.settings.maxGapMs, failing: choice === 'fail' ? jobs : [] };
       const progress = choice === 'duplicate-add' ? { job: jobs[0], isBlocked: false, stops: [] } : await this.#runWorkers(goal);

@@ -77,7 +77,11 @@ export function unknownInternals(detail: string): Error {
   return new Error(`explore() does not know the internals of this BullMQ version: ${detail}. Use BullMQ 5 or 6, without mocks.`);
 }
 
+export const NO_BULL = 'explore() does not support Bull, only BullMQ 5 and 6.';
+
 export function checkLibrary(bullmq: BullMQ): void {
+  const { default: main = bullmq } = Object(bullmq) as Methods;
+  if (typeof main === 'function' && 'process' in Object(main.prototype)) throw new TypeError(NO_BULL);
   for (const [name, methods] of Object.entries(REQUIRED)) {
     const type = (Object(bullmq) as Methods)[name];
     if (typeof type !== 'function') {

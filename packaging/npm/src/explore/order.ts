@@ -22,6 +22,8 @@ export interface Point {
   kind: 'add' | 'call' | 'listener-call' | 'delivery' | 'redelivery';
   /** The keys and custom IDs of the jobs that the call added. */
   identities: string[];
+  /** The queues that the call added to. */
+  queues: string[];
 }
 
 /** Names the choice that stops while the Nth job is in a state. */

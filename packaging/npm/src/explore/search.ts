@@ -5,7 +5,7 @@ import { resolvesWithin } from '../timers.js';
 import type { BullMQ, ExploreBody, ExploreOptions, ExploreResult, LoggedAdd } from '../types.js';
 import { check } from '../validate.js';
 import { Attempt } from './attempt.js';
-import { checkLibrary, wrapLibrary, type Hooks } from './bullmq.js';
+import { checkLibrary, NO_BULL, wrapLibrary, type Hooks } from './bullmq.js';
 import { checkProducers, checkSame, checkWorkers, nothingTested } from './guards.js';
 import { ADD_FAULTS, DELIVERY_FAULTS, formatOrder, type Order, type Point } from './order.js';
 import { toSettings, type Settings } from './settings.js';
@@ -136,6 +136,8 @@ class Search {
         const attempt = await this.#attempt(order, false);
         result.orders++;
         checkSame(parent, attempt, point);
+        // No program can make up for a permanent failure unless the same work is added again.
+        if (choice === 'fail' && !attempt.trace.isAddedAgain(point) && !parent.trace.isAddedAgain(point)) continue;
         if (attempt.failure) {
           // State that leaks between runs would also fail the default order by now.
           for (const earlier of [attempt, first]) checkSame(earlier, await this.#attempt(earlier.trace.order, false));
@@ -165,10 +167,10 @@ class Search {
     return later.flatMap((point, index) => this.#choices(point, later.slice(index + 1)).map((choice) => ({ parent, point: point.name, choice })));
   }
 
-  #choices({ kind, identities }: Point, later: Point[]): string[] {
-    // No program can make up for a permanent failure unless the same work is added again.
-    const isAddedAgain = later.some((point) => point.identities.some((identity) => identities.includes(identity)));
-    const faults = this.settings.faults.filter((fault) => fault !== 'fail' || isAddedAgain);
+  #choices({ kind, identities, queues }: Point, later: Point[]): string[] {
+    // An ID that changes on success, such as a cursor, repeats only after a failure.
+    const mayBeAddedAgain = identities.length > 0 && later.some((point) => point.queues.some((queue) => queues.includes(queue)));
+    const faults = this.settings.faults.filter((fault) => fault !== 'fail' || mayBeAddedAgain);
     switch (kind) {
       case 'call':
       case 'listener-call':
@@ -191,9 +193,12 @@ class Search {
     try {
       await attempt.run(this.body);
       attempt.scheduler.status = await control.status();
+      const { rows } = isFirst || attempt.failure ? await control.api.call<{ rows: LoggedAdd[] }>('/testing/redis/adds', {}) : { rows: [] };
+      const bull = rows.find((add) => add.library === 'bull');
+      if (bull) throw new Error(`${NO_BULL} The body added a job to ${bull.queue} with Bull.`);
       if (!attempt.fatal) checkWorkers(attempt, attempt.scheduler.status);
       if (!attempt.fatal && (isFirst || attempt.failure)) {
-        const adds = matchAdds(attempt.trace.steps, (await control.api.call<{ rows: LoggedAdd[] }>('/testing/redis/adds', {})).rows);
+        const adds = matchAdds(attempt.trace.steps, rows);
         checkProducers(attempt, adds);
         if (attempt.failure) this.#stories.set(attempt, tellStory(attempt, adds));
       }

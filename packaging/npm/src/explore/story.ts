@@ -59,7 +59,7 @@ export function describeLeftovers(attempt: Attempt): string[] {
   const { busy = [], nextDueMs } = scheduler.status?.redis ?? {};
   if (isUnsettled && workers.queues.length > 0) {
     // In any other order, the body ended early because of the race.
-    const lacksSettle = trace.order.size === 0 && (busy.length > 0 || nextDueMs);
+    const lacksSettle = trace.order.size === 0 && !trace.endsWithRead() && (busy.length > 0 || nextDueMs);
     return lacksSettle ? ['Jobs were unfinished when the body ended. Call await run.settle() before the assertions.'] : [];
   }
   return [

@@ -33,11 +33,24 @@ export class Trace {
     return this.steps.slice(this.#firstSteps.get(point)).filter((step) => 'site' in step).length > 1;
   }
 
+  /** Returns whether the work that a point added was added again later. */
+  isAddedAgain(name: string): boolean {
+    const [point, ...later] = this.points.slice(this.points.findIndex((point) => point.name === name));
+    return later.some(({ identities }) => identities.some((identity) => point?.identities.includes(identity)));
+  }
+
+  /** Returns whether the body inspected a queue after its last add, so that it expects unfinished jobs. */
+  endsWithRead(): boolean {
+    const calls = this.steps.filter((step) => 'site' in step);
+    const last = calls.at(-1);
+    return last?.kind === 'call' && last.text.includes('() returned ');
+  }
+
   /** Records a point, and returns it with the order's choice. */
   reach(site: string, kind: Point['kind']): { point: Point; count: number; choice: string | undefined } {
     const count = (this.#counts.get(site) ?? 0) + 1;
     this.#counts.set(site, count);
-    const point: Point = { name: `${site}#${count}`, kind, identities: [] };
+    const point: Point = { name: `${site}#${count}`, kind, identities: [], queues: [] };
     this.points.push(point);
     this.#firstSteps.set(point.name, this.steps.length);
     return { point, count, choice: this.order.get(point.name) };

@@ -166,6 +166,10 @@ pub enum QueueAction {
     /// Mutes a queue's alerts for this long or until it is unmuted, or unmutes them. Muting changes nothing on a remote server.
     MuteQueue {
         queue: String,
+        /// Affects only this kind of alert.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(optional))]
+        kind: Option<crate::api::view::AlertKind>,
         muted: bool,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[cfg_attr(test, ts(optional = nullable))]

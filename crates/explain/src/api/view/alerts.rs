@@ -73,6 +73,13 @@ pub enum AlertKind {
     WorkerGone,
     LeaseLost,
     Twin,
+    /// A queue that fails `queues --check` for a reason that no other kind covers.
+    StuckQueue,
+    MissingValue,
+    CompletedId,
+    LostChange,
+    QueuedCopies,
+    UnknownOption,
 }
 
 /// The active alerts that are not muted.
@@ -92,7 +99,7 @@ pub struct AlertSummary {
 pub struct AlertsView {
     pub revision: u64,
     pub now: i64,
-    /// One per kind and queue, at most 200. Sorted by whether they are muted, then by severity, then newest first.
+    /// One per kind and queue, or for a finding per pattern too. At most 200. Sorted by whether they are muted, then by severity, then newest first.
     pub active: Vec<ActiveAlert>,
     pub more_active: u64,
     /// The alerts that ended in the last 7 days, newest first, at most 200.
@@ -135,9 +142,9 @@ pub struct ActiveAlert {
 pub struct AlertFix {
     pub action: AlertFixAction,
     pub label: String,
-    /// Selects the affected rows on the Keys screen.
+    /// Selects the affected rows on the Keys or Adds screen.
     pub filter: Option<String>,
-    /// The affected key or job ID, if there is only one.
+    /// The affected key or job ID, if there is only one. For copies, the name of their jobs.
     pub key: Option<String>,
 }
 
@@ -151,7 +158,9 @@ pub enum AlertFixAction {
     ViewKeys,
     ViewJobIds,
     ViewSchedules,
+    ViewAdds,
     ReleaseKeys,
+    KeepOneCopy,
 }
 
 /// An entry in the alert log.
@@ -192,6 +201,10 @@ pub enum AlertEnd {
 #[serde(rename_all = "camelCase")]
 pub struct MutedQueue {
     pub queue: String,
+    /// If only one kind of alert is muted, that kind and its name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub only: Option<(AlertKind, String)>,
     /// Absent if it is muted until somebody unmutes it.
     pub until: Option<i64>,
 }

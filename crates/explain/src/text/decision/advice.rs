@@ -54,7 +54,7 @@ fn advise(add: &Add) -> Option<Advice> {
     let is_pending = has_started(state) == Some(false);
     // On Redis, a deferred add that a newer one overwrote looks like a duplicate.
     let may_have_been_deferred = dedup.is_inferred && dedup.keep_last && !is_by_id && state == JobState::Active;
-    if (is_pending && !add.is_payload_discarded) || may_have_been_deferred {
+    if (is_pending && !add.has_lost_change()) || may_have_been_deferred {
         return None;
     }
     let Advice { text: advice, trial } = match adviser.library.system {
@@ -67,7 +67,7 @@ fn advise(add: &Add) -> Option<Advice> {
         (false, true) => "If these are different tasks, give them different job IDs.",
         (false, false) => "If these are different tasks, give them different keys.",
     };
-    let text = match (add.is_payload_discarded, dedup.is_inferred) {
+    let text = match (add.has_lost_change(), dedup.is_inferred) {
         (true, _) => format!("{separate} {advice}"),
         (false, true) => format!("{advice} {separate}"),
         (false, false) => advice,
@@ -197,7 +197,7 @@ impl Adviser<'_> {
         };
         let version = self.needs(Feature::KeepLast);
         let is_debounce = !self.is_by_id && dedup.replace && self.delay_ms > 0 && dedup.ttl_ms >= Some(self.delay_ms);
-        let gap = if self.add.is_payload_discarded || dedup.is_inferred {
+        let gap = if self.add.has_lost_change() || dedup.is_inferred {
             " An add that arrives while the job waits is still discarded."
         } else {
             ""

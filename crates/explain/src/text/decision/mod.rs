@@ -26,7 +26,7 @@ pub use remote::logged_remote_sentence;
 pub use remote::{add_result_sentence, remote_sentence};
 pub use remote::{full_sentence, recent_sentence, short_remote_sentence};
 pub use steps::{script_response, traced_steps};
-pub use warnings::{shared_notes, traced_facts};
+pub use warnings::{incidental_difference, mistaken_options, mistakes_sentence, shared_notes, traced_facts};
 
 #[cfg(test)]
 mod long_tests;

@@ -59,7 +59,7 @@ fn blocked_options(add: &Add) -> Vec<String> {
     }
     let (dedup, is_delayed) = (options.dedup, state == JobState::Delayed);
     // A waiting job will still see the change, which is what `keepLastIfActive` is for, unless the change is in the payload.
-    let needed_deferring = add.is_payload_discarded || !state.is_unfinished();
+    let needed_deferring = add.has_lost_change() || !state.is_unfinished();
     let candidates = [
         (dedup.replace && !is_delayed, Feature::Replace, "`replace`", "replaces only delayed jobs"),
         (

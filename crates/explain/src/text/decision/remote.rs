@@ -34,8 +34,10 @@ fn received(add: &Add) -> Option<Explanation> {
 /// Returns the sentences that follow the decision. Each starts with a space.
 fn notes(add: &Add) -> String {
     let mut text = String::new();
-    if add.is_payload_discarded {
+    if add.has_lost_change() {
         text += " This add had a different payload, which was discarded.";
+    } else if let Some(fact) = super::warnings::incidental_difference(add).filter(|_| add.is_payload_discarded) {
+        text += &format!(" {}", fact.text);
     }
     if let Some(fact) = super::warnings::overwritten(add).filter(|_| add.data.is_some()) {
         text += &format!(" {}", fact.text);

@@ -7,7 +7,7 @@ use crate::text::notes::unknown_options_sentence;
 use crate::text::versions;
 use crate::text::words::{Tense, code};
 use onceover_backend::trace::{Feature, Library};
-use onceover_backend::{Add, Decision, System, job_options};
+use onceover_backend::{Add, Decision, System, job_options, join_list};
 
 /// An ID that is reused this soon after its job completed probably comes from a repeated request.
 pub(super) const REPEAT_WITHIN_MS: i64 = 60_000;
@@ -18,6 +18,18 @@ const TYPO_DISTANCE_MAX: usize = 2;
 
 fn warning(label: &str, text: String) -> Fact {
     Fact { label: label.to_owned(), text, warn: true, kind: None }
+}
+
+fn note(label: &str, text: String) -> Fact {
+    Fact { warn: false, ..warning(label, text) }
+}
+
+/// Returns the note that replaces [`payload_discarded`] if only timestamps and trace IDs differ.
+pub fn incidental_difference(add: &Add) -> Option<Fact> {
+    let fields = &add.trace.incidental_fields;
+    let names = join_list(fields.iter().map(|path| code(path)), "and");
+    let text = format!("The payload differs from the existing job's only in {names}.");
+    (!fields.is_empty()).then(|| note("only a timestamp or trace ID differs", text))
 }
 
 pub(super) fn payload_discarded(job: &str, tense: Tense) -> Fact {
@@ -60,8 +72,10 @@ pub(super) fn may_run_twice(has_same_id: bool) -> Fact {
 /// Returns the warnings and notes of an add that a backend or the Redis server has reported.
 pub fn traced_facts(add: &Add) -> Vec<Fact> {
     let (job, past) = (code(add.job.as_deref().unwrap_or_default()), Tense::Past);
-    let mut facts = Vec::from_iter(add.is_payload_discarded.then(|| payload_discarded(&job, past)));
+    let mut facts = Vec::from_iter(add.has_lost_change().then(|| payload_discarded(&job, past)));
+    facts.extend(incidental_difference(add));
     facts.extend(unknown_options(add).map(|text| warning("unknown option", text)));
+    facts.extend(custom_options(add));
     facts.extend(discarded_options(add));
     if let Some((key, id)) = add.key.as_ref().zip(add.requested_id.as_ref()).filter(|_| add.is_dropped()) {
         facts.push(if add.decision == Decision::ExistingJobId {
@@ -72,7 +86,16 @@ pub fn traced_facts(add: &Add) -> Vec<Fact> {
     }
     if let Some(previous) = add.trace.previous.as_ref().filter(|previous| previous.may_run_twice()) {
         let is_recent = previous.since.is_some_and(|at| add.at.saturating_sub(at) < REPEAT_WITHIN_MS);
-        facts.extend((is_recent || !previous.has_same_id).then(|| may_run_twice(previous.has_same_id)));
+        // BullMQ and Bull free an ID only if the program removes the job.
+        let is_freed = add.trace.library.is_some_and(is_redis_library) && previous.has_same_id;
+        if is_freed && is_recent {
+            facts.push(note(
+                "ID reused",
+                "A job with this ID has just completed and been removed, so the work runs again.".to_owned(),
+            ));
+        } else if is_recent || !previous.has_same_id {
+            facts.push(may_run_twice(previous.has_same_id));
+        }
     }
     facts.extend(overwritten(add));
     facts.extend(shared_notes(add));
@@ -117,9 +140,43 @@ pub fn shared_notes(add: &Add) -> impl Iterator<Item = Fact> {
     late.into_iter().chain(idle.map(|text| Fact { warn: false, ..warning("option had no effect", text) }))
 }
 
-/// Names the options that the library ignored, and what may have been meant.
+fn is_redis_library(library: Library) -> bool {
+    matches!(library.system, System::BullMq | System::Bull)
+}
+
+/// Returns whether an unknown option is probably a mistake. BullMQ and Bull pass any option on to the worker, which frameworks rely on.
+fn is_mistake(library: Library, path: &str) -> bool {
+    let newest = Library { newest_feature: Some(Feature::Reschedule), ..library };
+    !is_redis_library(library)
+        || path.starts_with("deduplication.")
+        || path.starts_with("debounce.")
+        || job_options::known(newest).any(|known| known == path)
+        || intended_option(library, path).is_some()
+}
+
+fn unknown_paths(add: &Add, are_mistakes: bool) -> Vec<String> {
+    let Some((library, options)) = add.trace.library.zip(add.trace.options.as_ref()) else { return Vec::new() };
+    options.unknown.iter().filter(|path| is_mistake(library, path) == are_mistakes).cloned().collect()
+}
+
+/// Returns the paths of the options that the library ignored, and that are probably mistakes.
+pub fn mistaken_options(add: &Add) -> Vec<String> {
+    unknown_paths(add, true)
+}
+
+fn custom_options(add: &Add) -> Option<Fact> {
+    let paths = unknown_paths(add, false);
+    let names = join_list(paths.iter().map(|path| code(path)), "or");
+    let text = format!("The library does not use {names}, but the worker can read `job.opts`.");
+    (!paths.is_empty()).then(|| note("custom option", text))
+}
+
 pub(super) fn unknown_options(add: &Add) -> Option<String> {
-    let (library, unknown) = (add.trace.library?, &add.trace.options.as_ref()?.unknown);
+    mistakes_sentence(add.trace.library?, &mistaken_options(add))
+}
+
+/// Names the options that the library ignored, and what may have been meant.
+pub fn mistakes_sentence(library: Library, unknown: &[String]) -> Option<String> {
     let mut text = unknown_options_sentence(unknown)?;
     let newest = Library { newest_feature: Some(Feature::Reschedule), ..library };
     for path in unknown {
@@ -139,6 +196,7 @@ fn intended_option(library: Library, path: &str) -> Option<&'static str> {
     let name = match (library.system, path) {
         (System::Onceover | System::Bunqueue, _) => return None,
         (_, "id" | "customId") => "jobid".to_owned(),
+        (_, "retries" | "retry" | "maxAttempts" | "maxRetries") => "attempts".to_owned(),
         (_, "deduplication.key" | "debounce.key") => "id".to_owned(),
         (System::Bull, "deduplication") => "debounce".to_owned(),
         (System::BullMq, "debounce" | "dedup" | "dedupe" | "deduplicate" | "uniqueKey") => "deduplication".to_owned(),

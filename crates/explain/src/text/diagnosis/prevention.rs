@@ -43,7 +43,7 @@ pub fn advise_on_payloads(diagnosis: &mut Diagnosis, adds: &[Add]) {
         format!("{option}: `${{id}}-${{taskId}}`"),
     );
     let mut dropped = adds.iter().filter(|add| add.is_dropped() && !add.key.as_deref().is_some_and(is_rule_key));
-    if dropped.clone().any(|add| add.is_payload_discarded) {
+    if dropped.clone().any(Add::has_lost_change) {
         diagnosis.prevention.insert(0, advice);
     } else if diagnosis.kind == Some(BlockKind::JobId)
         && !diagnosis.prevention.is_empty()

@@ -1,4 +1,8 @@
-//! The exit code of `keys --check` and `queues --check`. Missing evidence never counts as health.
+//! `onceoverd check`, and the exit code of `keys --check` and `queues --check`. Missing evidence never counts as health.
+
+pub mod command;
+pub mod report;
+mod rows;
 
 use crate::FAILURE;
 use crate::listing::Listing;
@@ -26,12 +30,22 @@ pub async fn exit_code<T>(
     if found.is_stuck && !list.is_outdated() {
         return Ok(STUCK);
     }
-    let missing = match queue {
-        Some(queue) => (!is_in_use(backend, queue).await?).then(|| format!("queue {} was not found", code(queue))),
-        None => list.other_data.as_ref().map(|_| "no queue was found among the server's data".to_owned()),
-    };
-    missing.iter().for_each(|cause| terminal::warn(&format!("The check is incomplete: {cause}.")));
+    let missing = missing_queue(backend, queue, list.other_data.is_some()).await?;
+    missing.iter().for_each(|text| terminal::warn(text));
     Ok(if found.is_doubtful || missing.is_some() || list.incomplete_note().is_some() { FAILURE } else { 0 })
+}
+
+/// Says that a list has not found the queues that it was meant to check.
+async fn missing_queue(
+    backend: &dyn Backend,
+    queue: Option<&str>,
+    has_other_data: bool,
+) -> Result<Option<String>, Error> {
+    let cause = match queue {
+        Some(queue) => (!is_in_use(backend, queue).await?).then(|| format!("queue {} was not found", code(queue))),
+        None => has_other_data.then(|| "no queue was found among the server's data".to_owned()),
+    };
+    Ok(cause.map(|cause| format!("The check is incomplete: {cause}.")))
 }
 
 /// A broker stops listing a queue that has no jobs, but a registered worker shows that the name is right.

@@ -1,0 +1,163 @@
+//! Reads what a key or job ID is made of.
+
+use onceover_backend::scripted::is_uuid;
+use std::collections::BTreeMap;
+
+/// What JavaScript and Python write for a missing value, and whether that can also be part of a word.
+const MISSING_VALUES: [(&str, bool); 5] =
+    [("undefined", false), ("[object Object]", false), ("null", true), ("NaN", true), ("None", true)];
+/// A queue's rows of one kind are merged if they have more patterns than this.
+const PATTERNS_MAX: usize = 5;
+const PATTERN_CHARS_MAX: usize = 60;
+pub const ANY: &str = "*";
+const DAY_MS: u64 = 86_400_000;
+/// The units in which programs count time since the epoch, in ms.
+const TIME_UNITS: [u64; 12] =
+    [1, 1_000, 5_000, 10_000, 30_000, 60_000, 300_000, 600_000, 900_000, 1_800_000, 3_600_000, DAY_MS];
+const UUID_LENGTH: usize = 36;
+
+/// Returns the missing value that is a whole part of the text, as in `user:undefined` or `vNaN`.
+pub fn missing_value(text: &str) -> Option<&'static str> {
+    // JSON, paths and mail addresses have these words for other reasons.
+    let has_words = text.contains(['"', '@']) || text.contains("/dev/null") || text.starts_with('[');
+    for (value, is_word) in MISSING_VALUES {
+        for (start, _) in text.match_indices(value) {
+            let rest = text[start..].trim_start_matches(value);
+            let prefix = text[..start].rsplit(|letter: char| !letter.is_alphanumeric()).next().unwrap_or_default();
+            let is_whole = !rest.starts_with(char::is_alphanumeric);
+            if is_whole && (!is_word || (matches!(prefix, "" | "v") && !has_words)) {
+                return Some(value);
+            }
+        }
+    }
+    None
+}
+
+/// Keeps the leading words of a text and replaces what varies, so that `sync-ada` and `sync-42-full` both become `sync-*`.
+pub fn pattern(text: &str) -> String {
+    let mut kept = 0;
+    for part in text.split_inclusive(|letter: char| !letter.is_alphanumeric()) {
+        let is_last = kept + part.len() == text.len();
+        let starts_uuid = text.get(kept..kept + UUID_LENGTH).is_some_and(is_uuid);
+        if part.contains(char::is_numeric)
+            || starts_uuid
+            || (is_last && kept > 0)
+            || kept + part.len() > PATTERN_CHARS_MAX
+        {
+            return format!("{}{ANY}", &text[..kept]);
+        }
+        kept += part.len();
+    }
+    text.to_owned()
+}
+
+/// Groups items by a pattern, or all under `*` if that would give too many groups.
+pub fn group<T>(items: impl IntoIterator<Item = T>, pattern: impl Fn(&T) -> String) -> BTreeMap<String, Vec<T>> {
+    let mut groups: BTreeMap<String, Vec<T>> = BTreeMap::new();
+    for item in items {
+        groups.entry(pattern(&item)).or_default().push(item);
+    }
+    if groups.len() > PATTERNS_MAX {
+        return BTreeMap::from([(ANY.to_owned(), groups.into_values().flatten().collect())]);
+    }
+    groups
+}
+
+fn numbers(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|letter: char| !letter.is_ascii_digit()).filter(|digits| !digits.is_empty())
+}
+
+fn is_time_near(digits: &str, at: i64) -> bool {
+    let Ok(number) = digits.parse::<u64>() else { return false };
+    TIME_UNITS.iter().any(|unit| number.saturating_mul(*unit).abs_diff(at.unsigned_abs()) < 2 * DAY_MS)
+}
+
+/// Returns whether an ID has a date or the time of its add, so that the program moves on to another ID by itself.
+pub fn has_time(id: &str, at: i64) -> bool {
+    let year = 1970 + at / (DAY_MS as i64 * 36_525 / 100);
+    let is_date = |digits: &str| {
+        matches!(digits.len(), 4 | 6 | 8 | 10 | 12 | 14)
+            && digits[..4].parse::<i64>().is_ok_and(|number| number.abs_diff(year) <= 1)
+    };
+    numbers(&without_uuids(id)).any(|digits| is_date(digits) || is_time_near(digits, at))
+}
+
+fn without_uuids(id: &str) -> String {
+    let mut rest = id;
+    let mut kept = String::new();
+    while let Some(letter) = rest.chars().next() {
+        if rest.get(..UUID_LENGTH).is_some_and(is_uuid) {
+            rest = &rest[UUID_LENGTH..];
+        } else {
+            kept.push(letter);
+            rest = &rest[letter.len_utf8()..];
+        }
+    }
+    kept
+}
+
+/// Returns the part of a job ID that a program chose to name the work. A counter, a bare UUID and the time of the add name nothing.
+pub fn chosen_part(id: &str, at: i64) -> String {
+    if is_uuid(id) || id.bytes().all(|byte| byte.is_ascii_digit()) {
+        return String::new();
+    }
+    numbers(id).filter(|digits| is_time_near(digits, at)).fold(id.to_owned(), |id, digits| id.replace(digits, ANY))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: i64 = 1_798_687_089_861;
+
+    #[test]
+    fn a_missing_value_is_a_whole_part() {
+        for id in [
+            "undefined",
+            "vundefined",
+            "a-undefinedundefined",
+            "a:null:b",
+            "page_NaN",
+            "vNone",
+            "u-[object Object]",
+            "a-undefined.png",
+        ] {
+            assert!(missing_value(id).is_some(), "{id}");
+        }
+        for id in [
+            "annulled-7",
+            "nullable",
+            "nonnull",
+            "undefinedBehavior",
+            "xNaN",
+            "NaN3k",
+            "Nonet",
+            "none",
+            r#"{"a":null}"#,
+            "a.null@example.com",
+        ] {
+            assert_eq!(missing_value(id), None, "{id}");
+        }
+    }
+
+    #[test]
+    fn a_pattern_keeps_the_leading_words() {
+        let uuid = "job-abcdefab-8c55-4a69-b395-a4bbe43d53dd";
+        let ids = ["sync-ada", "sync-42-full", "backup", "p7-0", "send:mail:é", uuid, ""];
+        assert_eq!(ids.map(pattern), ["sync-*", "sync-*", "backup", "*", "send:mail:*", "job-*", ""]);
+    }
+
+    #[test]
+    fn dates_and_time_buckets_are_times() {
+        let ids = [
+            "report-2026-12-31",
+            "week-2026W53",
+            "h-499635",
+            "t1798687089",
+            "plan_g1",
+            "order-90377",
+            "abcdefab-2026-4a69-b395-a4bbe43d53dd",
+        ];
+        assert_eq!(ids.map(|id| has_time(id, NOW)), [true, true, true, true, false, false, false]);
+    }
+}

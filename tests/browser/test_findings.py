@@ -1,0 +1,26 @@
+"""The Alerts panel opens after connecting to a server with findings, and leads to their fixes."""
+from playwright.sync_api import expect
+
+from attach.servers import Program, Redis
+from kit.assertions import same, until
+
+
+def test_keep_one_copy_after_connecting(browser, broker):
+    with Redis() as redis, Program(redis) as program:
+        for _ in range(3):
+            program.ask("send", "bullmq6", "bull", "mail")
+        program.ask("send", "bullmq6", "bull", "docs", options={"jobId": "doc-undefined"})
+        page = browser.new_context(opens_alerts=True).new_page()
+        page.goto(f"{broker.url}/#token={broker.token}")
+        page.get_by_test_id("header.alerts").wait_for()
+        page.keyboard.press("Control+o")
+        at = page.get_by_test_id
+        at("connect.address").fill(redis.url)
+        at("connect.look").click()
+        expect(at("alerts.active").first).to_contain_text("doc-undefined")
+        page.locator('[data-kind="queued_copies"]').get_by_test_id("alerts.fix").click()
+        expect(at("jobs.bulk.dialog")).to_contain_text("Job 1 is kept")
+        at("jobs.bulk.dialog.confirm").click()
+        until("one copy is left", lambda: redis("LLEN", "bull:mail:wait") == 1)
+        same(redis("LRANGE", "bull:mail:wait", 0, -1), ["1"])
+        expect(at("header.alerts")).to_have_attribute("data-count", "1")

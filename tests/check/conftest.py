@@ -1,0 +1,1 @@
+from actions.conftest import place  # noqa: F401
