@@ -36,7 +36,8 @@ def test_exit_codes(place):
 def test_rows_are_grouped_by_pattern(place):
     for name in ("user-1-undefined", "user-2-undefined", "page:NaN"):
         place.do("send", data={"of": name}, options=place.key(name) | {"delay": HOUR})
-    same([(row["pattern"], row["count"], row["category"]) for row in check(place.server.url)[1]], [("user-*", 2, "pattern"), ("page:*", 1, "pattern")])
+    same([(row["pattern"], row["count"], row["category"]) for row in check(place.server.url)[1]],
+         [("user-*", 2, "pattern"), ("page:*", 1, "pattern")])
     for name in "abcdef":
         place.do("send", data={"of": name}, options=place.key(f"{name}-null"))
     same([(row["pattern"], row["count"]) for row in check(place.server.url)[1]], [("*", 9)])

@@ -1,6 +1,7 @@
 """`check`, MCP and the Alerts panel find the same bugs in real programs, and nothing in correct ones."""
 import contextlib
 import json
+import shlex
 import subprocess
 from pathlib import Path
 
@@ -45,6 +46,8 @@ def test_findings(place):
         rows = [json.loads(line) for line in output.splitlines()]
         same(({(row["queue"], row["code"], row["severity"], row["count"]) for row in rows}, code), (expected, 3))
         same([row["severity"] for row in rows], sorted(row["severity"] for row in rows))
+        [missing] = [row for row in rows if row["code"] == "missing-value"]
+        same(len(onceoverd(*shlex.split(missing["command"])[1:], "--json")[1].splitlines()), 1)
         if place.is_bull and not place.is_local:
             contains(said, "`sync-ada` may be stuck", "IDs of completed jobs were not checked")
         with Mcp("mcp", address) as mcp:

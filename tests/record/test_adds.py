@@ -47,4 +47,5 @@ def test_an_overwritten_job_is_reported_and_kept(broker, library):
 def test_a_dropped_run_of_a_schedule_is_logged(broker, library):
     blocking = play(broker, "blockedSchedule", library)
     add = rows("adds", address(broker))[-1]
-    same([add[field] for field in ("decision", "job", "schedule", "name", "data")], ["existing.job_id", blocking, "nightly", "report", {"full": True}])
+    same([add[field] for field in ("decision", "job", "schedule", "name", "data")],
+         ["existing.job_id", blocking, "nightly", "report", {"full": True}])

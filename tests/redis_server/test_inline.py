@@ -7,7 +7,8 @@ from attach.servers import Redis
 from kit.assertions import PATIENCE_S, same
 
 LINES = [
-    rb'SET "a b" "x\x41\n\"y"', rb"GET 'a b'", rb"ECHO 'it\'s \n'", b'ECHO ""', b'ECHO un"quo ted"', b'ECHO "open', b'ECHO "a"b', b"auth x y z", b"GET key",
+    rb'SET "a b" "x\x41\n\"y"', rb"GET 'a b'", rb"ECHO 'it\'s \n'", b'ECHO ""', b'ECHO un"quo ted"', b'ECHO "open',
+    b'ECHO "a"b', b"auth x y z", b"GET key",
 ]
 
 

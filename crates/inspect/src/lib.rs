@@ -9,6 +9,7 @@ mod admin;
 mod alerts;
 pub mod compose;
 mod core_backend;
+mod core_requests;
 mod history;
 mod inspector;
 mod jobs;

@@ -33,7 +33,7 @@ export function fixLabel({ fix }: ActiveAlert): string {
 /** Opens the rows that an alert is about. A release also opens its preview, and changes nothing until that is confirmed. */
 export async function openFix({ queue, kind, fix }: ActiveAlert): Promise<void> {
   closeAlerts();
-  if (fix.action === 'viewQueue') return go('jobs', { queue });
+  if (fix.action === 'viewQueue') return go('jobs', { queue, q: fix.filter ?? '' });
   if (fix.action === 'viewSchedules') return go('schedules', { q: queueLabel(queue) });
   if (fix.action === 'viewFailedJobs') return go('jobs', { queue, state: 'failed' });
   if (fix.action === 'viewWaitingJobs') return go('jobs', { queue, state: 'waiting' });
@@ -44,7 +44,7 @@ export async function openFix({ queue, kind, fix }: ActiveAlert): Promise<void> 
     if (canRemove()) askForMany('remove', { by: 'copies', queue, name: fix.key ?? '*' });
     return;
   }
-  // The Keys screen explains any key or ID that is searched for, even one that is free again.
+  // The Keys screen explains any ID that is searched for, even one that it does not list.
   if (!fix.filter) return go('keys', { q: `${queueTerm(queue)} "${fix.key?.replace(/[\\"]/g, '\\$&')}"` });
   const isJobId = fix.action === 'viewJobIds' || kind === 'stuck_job_ids';
   const open = fix.key === null ? '' : rowId(queue, fix.key, isJobId);

@@ -13,7 +13,6 @@ import type { KeyDetail } from '../bindings/KeyDetail';
 import type { KeyRow } from '../bindings/KeyRow';
 import type { KeysPage } from '../bindings/KeysPage';
 import type { Overview } from '../bindings/Overview';
-import type { ConnectionView } from '../bindings/ConnectionView';
 import type { QueueRow } from '../bindings/QueueRow';
 import type { ReleasePreview } from '../bindings/ReleasePreview';
 import type { Text } from '../bindings/Text';
@@ -57,68 +56,7 @@ export function overview(over: Partial<Overview> = {}): Overview {
   };
 }
 
-/** What an overview says of a place elsewhere. */
-const YES = { supported: true, reason: null };
-const NO = { supported: false, reason: 'Not supported.' };
-
-export function placeView(over: Partial<ConnectionView> = {}): ConnectionView {
-  return {
-    address: 'redis://shop:6380',
-    epoch: 0,
-    title: 'Redis 7.0.15 at shop:6380',
-    ruleSet: 'bullmq',
-    mayChange: false,
-    changeMsLeft: null,
-    capabilities: {
-      keys: YES,
-      pastAdds: YES,
-      liveAdds: YES,
-      liveCapture: YES,
-      addClient: YES,
-      duplicatePayloads: YES,
-      schedules: YES,
-      release: YES,
-      restore: YES,
-      changeJobs: YES,
-      removeCompleted: YES,
-      replay: YES,
-      addJobs: NO,
-      addLog: NO,
-      keyAlerts: NO,
-      queueDetails: NO,
-      scheduleRuns: NO,
-      requeue: YES,
-      removeFlow: YES,
-      runSchedule: YES,
-      pause: NO,
-      clean: NO,
-      cleanUnfinished: NO,
-      editData: NO,
-      rules: NO,
-      clients: NO,
-      drain: NO,
-      obliterate: NO,
-      limits: NO,
-      queueSettings: NO,
-      loadRuns: NO,
-      keyTtl: NO,
-      failJobs: NO,
-      changeSchedules: NO,
-      webhooks: NO,
-      settings: NO,
-    },
-    addOptions: [],
-    can: [{ action: 'release', allowed: true, reason: null }],
-    lists: ['keys', 'adds'],
-    unknown: null,
-    closely: null,
-    warnings: [],
-    trouble: null,
-    stuck: null,
-    pass: { done: true, percent: null, text: 'All keys were looked at: 2.' },
-    ...over,
-  };
-}
+export { placeView } from './connectionFixture';
 
 export function addRow(over: Partial<AddRow> = {}): AddRow {
   return {

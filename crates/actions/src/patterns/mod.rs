@@ -173,7 +173,7 @@ impl Patterns {
                 continue;
             };
             findings.push(Finding {
-                evidence: Evidence::MissingValue { value, dropped },
+                evidence: Evidence::MissingValue { value, dropped, has_adds: self.has_adds },
                 pattern,
                 count: names.len() as u64,
                 is_minimum: is_partial || self.lacks_adds,
@@ -250,6 +250,7 @@ fn queued_copies(sets: Vec<CopySet>, system: System, is_minimum: bool) -> Vec<Fi
         let job = &largest.jobs[0];
         let evidence = Evidence::QueuedCopies {
             system,
+            has_same_key: job.key.is_some() && largest.jobs.iter().all(|copy| copy.key == job.key),
             largest: largest.jobs.len() as u64,
             sets: sets.len() as u64,
             payload: format!("{}{}", job.data.known_text(), if job.data.is_loaded() { "" } else { "…" }),

@@ -41,7 +41,7 @@ pub async fn run(server: &AllQueues, address: &ServerUrl, options: &CheckOptions
 }
 
 fn heading(row: &Row) -> String {
-    let pattern = row.pattern.as_deref().filter(|pattern| !["", "*"].contains(pattern));
+    let pattern = row.pattern.as_deref().filter(|pattern| !["", "*", "__default__"].contains(pattern));
     let pattern = pattern.map(|pattern| format!(" ({})", visible(pattern))).unwrap_or_default();
     format!("{}: {} in {}{pattern}", row.severity(), row.code, visible(&row.queue.to_string()))
 }

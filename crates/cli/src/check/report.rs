@@ -95,8 +95,9 @@ pub async fn read(
 }
 
 fn is_ignored(options: &CheckOptions, code: &str, queue: &QueueName) -> bool {
-    let selects =
-        |typed: &String| *typed == queue.name || *typed == queue.to_string() || QueueSystem::selects(typed, &queue.name);
+    let selects = |typed: &String| {
+        *typed == queue.name || *typed == queue.to_string() || QueueSystem::selects(typed, &queue.name)
+    };
     options.ignored.iter().any(|(ignored, typed)| *ignored == code && typed.as_ref().is_none_or(selects))
 }
 

@@ -133,6 +133,11 @@ pub fn of_finding(queue: &QueueName, finding: Finding, server: &[String]) -> Row
     let command = match finding.evidence {
         Evidence::QueuedCopies { .. } => shell::flags_only("remove", server, &[flags[0], ("copies", &finding.pattern)]),
         Evidence::UnknownOption { .. } => None,
+        Evidence::MissingValue { has_adds, .. } => shell::flags_only(
+            if has_adds { "adds" } else { "jobs" },
+            server,
+            &[flags[0], ("filter", &finding.search_text())],
+        ),
         _ => shell::command("why", server, &flags, &finding.example),
     };
     Row {

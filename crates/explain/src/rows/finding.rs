@@ -32,6 +32,7 @@ pub enum Evidence {
     MissingValue {
         value: &'static str,
         dropped: u64,
+        has_adds: bool,
     },
     /// The example has dropped this many adds since it completed.
     CompletedId {
@@ -42,6 +43,7 @@ pub enum Evidence {
     /// The example's payload is in `largest` jobs, and there are `sets` such payloads.
     QueuedCopies {
         system: System,
+        has_same_key: bool,
         largest: u64,
         sets: u64,
         payload: String,
@@ -99,6 +101,11 @@ impl Finding {
         }
     }
 
+    /// Returns a filter that finds the example.
+    pub fn search_text(&self) -> String {
+        format!("\"{}\"", self.example.replace('\\', "\\\\").replace('"', "\\\""))
+    }
+
     /// Formats the count with a noun, to start a sentence.
     fn counted(&self, noun: &str) -> String {
         format!("{}{}", if self.is_minimum { "At least " } else { "" }, plural(self.count, noun))
@@ -108,7 +115,7 @@ impl Finding {
         let example = code(&self.example);
         let is_one = self.count == 1;
         match &self.evidence {
-            Evidence::MissingValue { value, dropped } => {
+            Evidence::MissingValue { value, dropped, .. } => {
                 let others = if is_one {
                     String::new()
                 } else {
@@ -163,6 +170,9 @@ impl Finding {
             }
             Evidence::LostChange => {
                 "If the change matters, replay the add once the key is free. The add's advice says how to keep such changes.".to_owned()
+            }
+            Evidence::QueuedCopies { has_same_key: true, .. } => {
+                "The jobs have the same key, but it expired or was released while the first one waited. Without a `ttl`, the key is held until its job finishes.".to_owned()
             }
             Evidence::QueuedCopies { system, .. } => {
                 let option = match system {

@@ -1,7 +1,7 @@
 //! Flow trees: which jobs wait for which, and what blocks each one.
 
 use crate::api::view::{FlowJob, FlowView, JobState};
-use crate::rows::lifecycle::first_line;
+use crate::text::record::first_line;
 use crate::text::words::{code, count, plural};
 use std::collections::{HashSet, VecDeque};
 use std::hash::Hash;

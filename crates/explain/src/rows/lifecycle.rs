@@ -2,11 +2,8 @@
 
 use crate::api::view::{JobState, LifeSpan};
 use crate::text::record::run_text;
-use crate::text::words::code;
 use onceover_backend::JobState as BackendState;
 use onceover_backend::record::{Run, RunOutcome};
-
-const ERROR_CHARS_MAX: usize = 160;
 
 pub fn wait_span(from: i64, to: Option<i64>) -> LifeSpan {
     let text = if to.is_some() { "Waited for a worker" } else { "Waiting to start" };
@@ -115,9 +112,4 @@ pub fn unrecorded_span(from: i64, to: Option<i64>) -> LifeSpan {
 
 pub fn span(from: i64, to: Option<i64>, state: JobState, text: &str) -> LifeSpan {
     LifeSpan { from, to, state, text: text.to_owned(), worker: None, stack: None }
-}
-
-/// Returns the first line of an error, truncated and formatted as inline code.
-pub fn first_line(error: &str) -> String {
-    code(&error.lines().next().unwrap_or_default().chars().take(ERROR_CHARS_MAX).collect::<String>())
 }

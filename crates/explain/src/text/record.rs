@@ -1,11 +1,20 @@
 //! Describes what a broker has recorded about jobs, and what a crash has lost.
 
 use crate::api::view::AddEnd;
-use crate::rows::lifecycle::first_line;
+
 use crate::text::words::{backend_state_view, plural, visible};
 use jiff::tz::TimeZone;
 use onceover_backend::JobState;
 use onceover_backend::record::{JobEnd, LogGap, Run, RunOutcome};
+
+const ERROR_CHARS_MAX: usize = 160;
+
+/// Returns the first line of an error, truncated and formatted as inline code.
+pub fn first_line(error: &str) -> String {
+    crate::text::words::code(
+        &error.lines().next().unwrap_or_default().chars().take(ERROR_CHARS_MAX).collect::<String>(),
+    )
+}
 
 /// The gaps whose times a note gives.
 const GAPS_NAMED_MAX: usize = 3;

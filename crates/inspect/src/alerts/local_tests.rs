@@ -27,7 +27,7 @@ fn a_key_alert_is_counted_muted_and_resolved_without_delay() {
     let count = || bench.call(json!({ "type": "overview" }))["alerts"]["count"].clone();
     let first = bench.add(json!({}))["jobId"].clone();
     bench.call(bench.key_action("releaseKey"));
-    bench.add(json!({}));
+    bench.add(json!({ "dataText": "2" }));
     let alert = alerts(&bench)["active"][0].clone();
     assert_eq!(
         (&alert["title"], &alert["fix"]["key"], count()),

@@ -7,7 +7,7 @@ use onceover_engine::time::Millis;
 use onceover_explain::api::view::{
     ActiveAlert, AlertCause, AlertEnd, AlertFix, AlertFixAction, AlertKind, KeyAlertCode, PastAlert, Severity,
 };
-use onceover_explain::rows::finding::Finding;
+use onceover_explain::rows::finding::{Evidence, Finding};
 use onceover_explain::text::words::{code, count, period, plural, queue_name, spelled_duration, visible};
 use strum::VariantArray;
 
@@ -103,7 +103,7 @@ impl AlertKindExt for AlertKind {
             AlertKind::LeaseLost => "Repeated stalls",
             AlertKind::Twin => "Shared keys",
             AlertKind::StuckQueue => "Work held up",
-            AlertKind::MissingValue => "Missing value in a key or ID",
+            AlertKind::MissingValue => "Missing value",
             AlertKind::CompletedId => "Adds blocked by a completed job",
             AlertKind::LostChange => "Lost changes",
             AlertKind::QueuedCopies => "Queued copies",
@@ -232,8 +232,10 @@ impl Problem {
         let (action, label) = match self.kind {
             AlertKind::NoWorker | AlertKind::StuckQueue => (AlertFixAction::ViewQueue, "View queue"),
             AlertKind::QueuedCopies => (AlertFixAction::KeepOneCopy, "Keep one copy…"),
-            AlertKind::LostChange | AlertKind::UnknownOption => (AlertFixAction::ViewAdds, "View adds"),
-            AlertKind::MissingValue | AlertKind::CompletedId => (AlertFixAction::ViewKeys, "Explain"),
+            AlertKind::MissingValue | AlertKind::LostChange | AlertKind::UnknownOption => {
+                (AlertFixAction::ViewAdds, "View adds")
+            }
+            AlertKind::CompletedId => (AlertFixAction::ViewKeys, "View job ID"),
             AlertKind::FailuresRise => (AlertFixAction::ViewFailedJobs, "View failed jobs"),
             AlertKind::LongWait => (AlertFixAction::ViewWaitingJobs, "View waiting jobs"),
             AlertKind::StuckKeys | AlertKind::RenewedKeys if is_one => (AlertFixAction::ReleaseKeys, "Release key…"),
@@ -257,16 +259,23 @@ impl Problem {
 
 /// Turns the alert about all findings of one kind into the row of one finding.
 pub(super) fn finding_alert(finding: &Finding, alert: ActiveAlert) -> ActiveAlert {
-    let (key, filter) = match finding.kind() {
-        AlertKind::QueuedCopies => (Some(finding.pattern.clone()), None),
-        AlertKind::LostChange => (None, Some("late:true".to_owned())),
-        AlertKind::UnknownOption => (None, None),
-        _ => (Some(finding.example.clone()), None),
+    let fix = match finding.evidence {
+        Evidence::QueuedCopies { .. } => AlertFix { key: Some(finding.pattern.clone()), ..alert.fix },
+        Evidence::CompletedId { .. } => AlertFix { key: Some(finding.example.clone()), ..alert.fix },
+        Evidence::LostChange => AlertFix { filter: Some("late:true".to_owned()), ..alert.fix },
+        Evidence::UnknownOption { .. } => alert.fix,
+        Evidence::MissingValue { has_adds: true, .. } => AlertFix { filter: Some(finding.search_text()), ..alert.fix },
+        Evidence::MissingValue { has_adds: false, .. } => AlertFix {
+            action: AlertFixAction::ViewQueue,
+            label: "View jobs".to_owned(),
+            filter: Some(finding.search_text()),
+            key: None,
+        },
     };
     ActiveAlert {
         severity: if finding.is_error() { Severity::Error } else { Severity::Warn },
         text: format!("{} {}", finding.problem(), finding.fix()),
-        fix: AlertFix { key, filter, ..alert.fix },
+        fix,
         ..alert
     }
 }
