@@ -112,7 +112,7 @@ def test_oversized_frames(broker):
     before = broker.memory_mib()
     for size in [FRAME_BYTES_MAX + 1, 0xFFFFFFFF, struct.unpack(">I", b"GET ")[0]]:
         with broker.connect() as wire:
-            wire.raw(struct.pack(">I", size) + b"x" * 100)
+            wire.raw(struct.pack(">I", size) + b"/" * 100)
             same(wire.message(), {"ok": False, "error": f"Frame too large: {size} bytes exceeds maximum {FRAME_BYTES_MAX}"})
             try:
                 wire.message()

@@ -212,7 +212,7 @@ def test_jobs(tour):
     tour.visit_selection("jobs")
     tour.click_each("toolbar", lambda: (tour.show("jobs?state=failed"), tour.stage.see("jobs.retryAll")), '[data-testid="jobs.retryAll"]')
     assert {"Retry job…", "Run now…"} <= tour.labels(*EVERYWHERE, "drawer")
-    assert ("Return to waiting…" in tour.labels("context menu", "drawer")) == tour.is_local
+    assert "Requeue job…" in tour.labels("context menu", "drawer")
     same(len(tour.labels("selection bar", "selection menu")), 3)
 
 
@@ -251,7 +251,7 @@ def test_queues(tour):
 def test_schedules(tour):
     tour.is_thorough = True
     tour.visit_row("schedules", tour.stage.at("schedules.row"))
-    same(tour.labels(*EVERYWHERE, "row menu"), {"Run now…", "Delete…"} if tour.is_local else set())
+    same(tour.labels(*EVERYWHERE, "row menu"), {"Run now…", "Delete…"} if tour.is_local else {"Run now…"})
 
 
 @pytest.mark.parametrize("tour", ["local"], indirect=True)

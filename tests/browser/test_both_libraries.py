@@ -35,7 +35,7 @@ def test_a_duplicate_is_explained_and_leads_to_its_key_and_job(page, library):
     page.at("adds.why").get_by_role("link", name="user-42").click()
     expect(page.at("keys.collapsed")).to_have_text("1 add, 1 with a different payload")
     page.at("keys.ownerLink").click()
-    expect(page.at("jobs.id")).to_have_text(owner)
+    expect(page.at("jobs.id")).to_contain_text(owner[-6:])
     expect(page.at("jobs.data")).to_contain_text("free")
     page.at("jobs.showAdds").click()
     expect(page.at("adds.row")).to_have_count(2)

@@ -217,7 +217,7 @@ def test_life(clock, browser):
         world.jump(900)
         world.work(seconds=30, owner="second")
         world.restart(world.broker.stop)
-        pieces = ["Delayed", "Waited for a worker", "Failed: no route (worker first)", "Backoff before attempt 2", "Waited for a worker", "Completed (worker second)"]
+        pieces = ["Delayed", "Waited for a worker", "Failed: no route (worker first", "Backoff before attempt 2", "Waited for a worker", "Completed (worker second"]
         expect(world.page(f"jobs?open={id_}").page.get_by_test_id("jobs.life")).to_contain_text(pieces)
         spans = world.broker.rpc({"type": "job", "id": id_})["life"]
         same([span["from"] for span in spans[1:]], [span["to"] for span in spans[:-1]])
@@ -251,8 +251,8 @@ def test_flow(clock, browser):
 def test_last_night(clock, browser):
     """after a restart the next morning, the Alerts panel leads to an outage's band, its queue depth and its jobs"""
     with World(clock, browser) as world:
-        for _ in range(7):
-            world.add("mail")
+        for number in range(7):
+            world.add("mail", data={"number": number})
         for _ in range(6):
             check_alerts(world.broker)
             world.jump(240)

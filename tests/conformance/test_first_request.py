@@ -58,6 +58,7 @@ def read_requests(t, job):
         "history": {"queue": QUEUE, "period": "hour"},
         "hotspots": {"queue": QUEUE, "from": now - HOUR, "to": now + HOUR},
         "readAdd": {"text": '{"cmd": "PUSH", "queue": "orders", "data": {}}', "origin": None},
+        "removeFlowPreview": {"id": job}, "runSchedulePreview": {"queue": QUEUE, "name": "yearly"},
         "dryRun": {**key, "dataText": "{}"},
         "cleanPreview": {"queue": QUEUE, "state": "failed", "olderThanMs": 0},
     }
@@ -79,7 +80,8 @@ def test_first_request(server, running, broker):
         requests = read_requests(t, t.id(job))
         expected = {kind: read(t, kind, fields) for kind, fields in requests.items()}
         same(set(requests), set(re.findall(r'"type": "(\w+)"', Path(ROOT, "ui/src/bindings/QueueQuery.ts").read_text())))
-        same({kind for kind in requests if "refused" in expected[kind]}, set() if expected["adds"]["rows"] else {"add", "keyScenario"})
+        refused = {kind for kind in requests if "refused" in expected[kind]} - {"removeFlowPreview", "runSchedulePreview"}
+        same(refused, set() if expected["adds"]["rows"] else {"add", "keyScenario"})
 
         def reconnect():
             # An address with a password always opens a new connection.

@@ -29,7 +29,7 @@ BUNQUEUE = "127.0.0.2"
 HOSTS = f"127.0.0.1 localhost redis.example\n{BUNQUEUE} bunqueue.example\n"
 TOKEN = "SECRET"
 QUERIES = {"keys", "adds", "jobs", "release", "retry", "promote", "remove", "replay", "mcp", "rule", "health", "queues", "add", "pause",
-           "resume", "clean", "why"}
+           "resume", "clean", "why", "check"}
 
 
 def arguments(command):
@@ -66,6 +66,9 @@ class Shell:
         elif needs_broker and not broker:
             code, output = self.run(command)
             assert code != 0 and output.strip() and "--help" not in output, (code, output)
+        elif args[:1] == ["check"] and has_address:
+            code, output = self.run(command)
+            assert code == 3 and "stuck-key" in output, (code, output)
         elif "--follow" in args or "-N" in args:
             self.follow(command, lambda output: self.add_job(broker) or "followed" in output)
         else:
@@ -101,7 +104,7 @@ class Shell:
 def fill_redis(redis, bullmq):
     """Creates what the examples mention in the queue `orders`: the failed job 90377, and the stuck key `order-42`.
 
-    The queue `invoices` has the failed job `invoice-10482`.
+    The queue `invoices` has the failed job `invoice-10482`, and `backups` has two equal jobs.
     """
     def ask(action, **more):
         return bullmq.ask(action, "bullmq5", "bull", "orders", **more)
@@ -111,6 +114,8 @@ def fill_redis(redis, bullmq):
     same(ask("send"), "90377")
     ask("fail", id=ask("take"))
     redis("DEL", "bull:orders:" + ask("send", options={"deduplication": {"id": "order-42"}}))
+    for _ in range(2):
+        bullmq.ask("send", "bullmq5", "bull", "backups", name="backup")
     invoices = ("bullmq5", "bull", "invoices")
     bullmq.ask("send", *invoices, options={"jobId": "invoice-10482"})
     bullmq.ask("fail", *invoices, id=bullmq.ask("take", *invoices))

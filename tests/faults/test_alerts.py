@@ -41,8 +41,8 @@ def through_read_only_link(broker, request):
 def raise_alert(clock, broker):
     """Leaves three jobs without a worker. Returns the alert, and a time at which the broker had already seen the jobs."""
     with broker.connect() as wire:
-        for _ in range(3):
-            wire.call("PUSH", queue="reports", data={})
+        for number in range(3):
+            wire.call("PUSH", queue="reports", data={"number": number})
     until("a check has seen the jobs", lambda: history(broker)["depthNow"] == 3)
     seen_at = broker.now()
     clock.set(OUTAGE_S)

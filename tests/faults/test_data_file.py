@@ -256,7 +256,7 @@ def test_in_the_home_folder():
 
 
 def test_free_space():
-    """the file gets smaller by itself once its jobs are gone"""
+    """the file gets smaller by itself once its jobs and their adds are gone"""
     with Folder() as folder, Broker(data=folder.data) as broker:
         with broker.connect() as wire:
             for _ in range(20):
@@ -265,6 +265,7 @@ def test_free_space():
             ids = accepted(broker, 20)
             until("the jobs are in the file", lambda: os.path.getsize(folder.file) > 30_000_000, PATIENCE_S)
             same(wire.call("Obliterate", queue="large")["ok"], True)
+        broker.rpc({"type": "clearLog"})
         until("it is small again", lambda: os.path.getsize(folder.file) < 3_000_000, PATIENCE_S)
         expect_only(broker, ids)
         expect_after_kill(broker, ids)

@@ -72,7 +72,7 @@ def test_menus_follow_the_rows_library(page, mixed):
     page.show("schedules")
     page.at("schedules.row", queue="shop:mail@bullmq").get_by_test_id("schedules.actions").click()
     expect(page.at("schedules.delete")).to_be_visible()
-    expect(page.at("schedules.run")).to_have_count(0)
+    expect(page.at("schedules.run")).to_be_visible()
     page.at("schedules.delete").click()
     page.at("schedules.delete.dialog.confirm").click()
     expect(page.at("schedules.row")).to_have_count(1)

@@ -84,7 +84,8 @@ def test_random_commands(server, clients, protocol, seed):
 def test_every_data_command_is_generated(clients):
     """the commands that are not generated concern connections, or have results that depend on the server"""
     others = """auth client command config dbsize discard eval eval_ro evalsha evalsha_ro exec flushall flushdb hello info memory multi
-        onceover psubscribe pubsub punsubscribe quit reset script ssubscribe subscribe sunsubscribe time unsubscribe unwatch watch"""
+        onceover psubscribe pubsub punsubscribe quit randomkey reset script ssubscribe subscribe sunsubscribe time unsubscribe unwatch
+        watch"""
     generated = set(f"{TEMPLATES} {BLOCKING}".lower().replace("|", " ").replace(";", " ").split())
     same(sorted({name.decode() for name in clients[0]("COMMAND", "LIST")} - generated), others.split())
 

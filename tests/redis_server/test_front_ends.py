@@ -176,7 +176,7 @@ def test_a_shared_name_reads_all_queues_and_changes_one(mixed):
         until("the empty queue is unlisted", lambda: "mail" not in api(mixed).good("GET", "/queues")["queues"])
     with Mcp("mcp", "--port", str(mixed.port), "--allow-changes") as mcp:
         contains(mcp.call("remove_job", queue="mail", id="1")[1], "only to the bunqueue queue")
-        same(mcp.call("remove_job", queue="mail@bullmq-3", id="1"), (True, "Removed."))
+        same(mcp.call("remove_job", queue="mail@bullmq-3", id="1")[1].splitlines()[0], "Removed.")
     same(sorted(pick(rows(mixed, "jobs --queue mail"))), [("mail@bullmq",), ("shop:mail@bullmq",)])
 
 

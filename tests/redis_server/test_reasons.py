@@ -211,7 +211,7 @@ def test_warnings(broker, library):
         ({"jobId": "a", "priority": 5, **key}, ["options discarded", "key not taken"]),
         ({"jobId": "b", **key}, ["job ID not used"]),
         ({"jobId": "c", "removeOnComplete": True}, []),
-        ({"jobId": "c"}, ["may run twice"]),
+        ({"jobId": "c"}, []),
         ({"id": "d", key_option(library): {"id": "other", "tll": 5}}, ["unknown option"]),
     ]
     play(library, [address(broker)], [(options, ["add"]) for options, _ in cases])
@@ -219,6 +219,7 @@ def test_warnings(broker, library):
     same([[fact["label"] for fact in add["row"]["facts"] if fact["warn"]] for add in details], [labels for _, labels in cases])
     contains(details[-1]["row"]["facts"][0]["text"], "mean `jobId`?", f"mean `{key_option(library)}.ttl`?")
     contains(" ".join(details[2]["steps"]), "held by job `a`, which had already completed", "left")
+    same([fact["label"] for fact in details[4]["row"]["facts"]], ["ID reused"])
     same(details[2]["answered"], '"a"')
     contains(onceoverd("why", f"bunqueue://127.0.0.1:{broker.port}", "--queue", "docs", "other")[1], "mean `jobId`?")
 

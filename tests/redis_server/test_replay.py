@@ -88,7 +88,7 @@ def test_a_replay_has_the_name_and_options_of_the_add_and_needs_no_queue(page):
         program.call("send", "mail", name="receipt", data={"v": 2}, options={"deduplication": {"id": "user:42"}, "attempts": 5})
         program.call("call", "mail", method="obliterate")
         replay_newest(page)
-        expect(page.at("composer")).to_contain_text("its original name and options, with key user:42")
+        expect(page.at("composer.dedup.key")).to_have_value("user:42")
         expect(page.at("composer.send")).to_be_focused()
         page.page.keyboard.press("Enter")
         expect(page.at("adds.row")).to_have_count(3)

@@ -7,7 +7,7 @@ import { StdioClientTransport } from '@modelcontextprotocol/sdk/client/stdio.js'
 import { Queue } from 'bunqueue/client';
 
 const [program, port] = process.argv.slice(2);
-const LOOKING = ['explain_key', 'list_adds', 'list_jobs', 'list_keys', 'list_queues', 'show_job'];
+const LOOKING = ['check', 'explain_key', 'list_adds', 'list_jobs', 'list_keys', 'list_queues', 'show_job'];
 const CHANGING = ['promote_job', 'release_key', 'remove_job', 'replay_add', 'retry_job'];
 
 async function assistant(...flags: string[]) {

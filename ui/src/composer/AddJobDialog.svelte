@@ -69,7 +69,7 @@
 
   function focus(): void {
     if (composer.ready) beginAt(sendButton);
-    else (body?.querySelector<HTMLElement>('input, button, [tabindex="0"]') ?? body)?.focus();
+    else (body?.querySelector<HTMLElement>('input:enabled, button:enabled, [tabindex="0"]') ?? body)?.focus();
   }
 
   /** With `anyway`, a blocked replay is sent as the duplicate that it is. */
