@@ -39,7 +39,7 @@ def test_rows_are_grouped_by_pattern(place):
     same([(row["pattern"], row["count"], row["category"]) for row in check(place.server.url)[1]],
          [("user-*", 2, "pattern"), ("page:*", 1, "pattern")])
     for name in "abcdef":
-        place.do("send", data={"of": name}, options=place.key(f"{name}-null"))
+        place.do("send", data={"of": name}, options=place.key(f"{name}-NaN"))
     same([(row["pattern"], row["count"]) for row in check(place.server.url)[1]], [("*", 9)])
 
 
@@ -62,6 +62,14 @@ def test_the_printed_command_keeps_one_copy(place):
     contains(said, "One job is kept for each of 2 payloads")
     same((code, [row["id"] for row in rows("jobs", place.server.url)]), (0, [jobs[0], jobs[2], jobs[4], jobs[5]]))
     same(onceoverd(*shlex.split(command)[1:], "--yes")[0], 3)
+
+
+@on("redis bullmq6")
+def test_the_final_state_of_related_jobs_is_kept(place):
+    for is_on in (True, False, True):
+        place.do("send", data={"user": 1, "isOn": is_on})
+    same(onceoverd("remove", place.server.url, "--queue", "mail", "--copies", "*", "--yes")[0], 0)
+    same([row["data"]["isOn"] for row in rows("jobs", place.server.url)], [False, True])
 
 
 @on("redis bullmq6", "local bullmq6")

@@ -137,7 +137,7 @@ pub(crate) enum ClientCommand {
     #[command(after_help = footer(
         &["check", "check redis://localhost:6379 --strict --ignore queued-copies:views"],
         Some("An error was found, or with --strict a warning"),
-    ))]
+    ).replace("Error, or canceled at the confirmation prompt", "The check failed or is incomplete"))]
     Check(CheckArgs),
     /// List the deduplication keys and job IDs in use, stuck ones first
     #[command(after_help = footer(&["keys", "keys redis://localhost:6379 --queue orders --stuck"], None))]

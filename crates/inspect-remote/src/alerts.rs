@@ -270,6 +270,7 @@ fn undetected(cache: &Cache) -> Vec<UndetectedAlert> {
         doubtful_keys(cache),
         cache.alerts.last_search.as_ref().and_then(|last| last.findings.undetected()),
         cache.missing_queues_note().map(|note| entry("Unlisted queues", note)),
+        Some(entry("Lost changes and unknown options", "Detected only on an Onceover broker.".to_owned())),
         Some(entry(
             "Disconnected workers, repeated stalls and shared keys",
             "Detected only in the local broker's bunqueue queues.".to_owned(),

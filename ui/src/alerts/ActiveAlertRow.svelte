@@ -71,7 +71,7 @@
                 class="menu-item"
                 data-testid="alerts.mute.kind"
                 onSelect={() => void setMuted({ type: 'muteQueue', queue: alert.queue, kind: alert.kind, muted: true })}
-                >Mute only this alert on this queue</DropdownMenu.Item
+                >Mute only this kind of alert on this queue</DropdownMenu.Item
               >
               {#if alert.cause}
                 {@const cause = alert.cause}

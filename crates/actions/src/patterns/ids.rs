@@ -4,8 +4,14 @@ use onceover_backend::scripted::is_uuid;
 use std::collections::BTreeMap;
 
 /// What JavaScript and Python write for a missing value, and whether that can also be part of a word.
-const MISSING_VALUES: [(&str, bool); 5] =
-    [("undefined", false), ("[object Object]", false), ("null", true), ("NaN", true), ("None", true)];
+const MISSING_VALUES: [(&str, bool); 6] = [
+    ("undefined", false),
+    ("[object Object]", false),
+    ("Invalid Date", false),
+    ("null", true),
+    ("NaN", true),
+    ("None", true),
+];
 /// A queue's rows of one kind are merged if they have more patterns than this.
 const PATTERNS_MAX: usize = 5;
 const PATTERN_CHARS_MAX: usize = 60;
@@ -15,6 +21,8 @@ const DAY_MS: u64 = 86_400_000;
 const TIME_UNITS: [u64; 12] =
     [1, 1_000, 5_000, 10_000, 30_000, 60_000, 300_000, 600_000, 900_000, 1_800_000, 3_600_000, DAY_MS];
 const UUID_LENGTH: usize = 36;
+/// A longer number is more likely to be random.
+const RECORD_DIGITS_MAX: usize = 9;
 
 /// Returns the missing value that is a whole part of the text, as in `user:undefined` or `vNaN`.
 pub fn missing_value(text: &str) -> Option<&'static str> {
@@ -40,6 +48,7 @@ pub fn pattern(text: &str) -> String {
         let is_last = kept + part.len() == text.len();
         let starts_uuid = text.get(kept..kept + UUID_LENGTH).is_some_and(is_uuid);
         if part.contains(char::is_numeric)
+            || text[kept..].starts_with('[')
             || starts_uuid
             || (is_last && kept > 0)
             || kept + part.len() > PATTERN_CHARS_MAX
@@ -102,6 +111,17 @@ pub fn chosen_part(id: &str, at: i64) -> String {
         return String::new();
     }
     numbers(id).filter(|digits| is_time_near(digits, at)).fold(id.to_owned(), |id, digits| id.replace(digits, ANY))
+}
+
+/// Returns the short numbers in an ID, which name a record, as in `order-500`. Returns none if the ID has a time.
+pub fn record_numbers(id: &str, at: i64) -> String {
+    if has_time(id, at) {
+        return String::new();
+    }
+    let chosen = without_uuids(&chosen_part(id, at));
+    let is_number =
+        |part: &&str| (1..=RECORD_DIGITS_MAX).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit());
+    chosen.split(|letter: char| !letter.is_alphanumeric()).filter(is_number).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]

@@ -234,12 +234,12 @@ impl Patterns {
     }
 }
 
-/// Returns whether a plain TTL dropped the add after its job had finished, which is what a throttle is for.
+/// Returns whether the add asked for a plain TTL, whose purpose is to drop adds.
 fn is_throttled(add: &Add) -> bool {
-    let Some(options) = add.trace.options.as_ref().filter(|_| add.existing_state != Some(JobState::Active)) else {
-        return false;
-    };
-    options.dedup.ttl_ms.is_some() && !options.dedup.replace && !options.dedup.keep_last
+    add.trace
+        .options
+        .as_ref()
+        .is_some_and(|options| options.dedup.ttl_ms.is_some() && !options.dedup.replace && !options.dedup.keep_last)
 }
 
 /// The pattern of each finding is the name of its jobs, or [`ids::ANY`].

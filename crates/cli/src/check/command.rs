@@ -50,6 +50,9 @@ fn heading(row: &Row) -> String {
 pub fn as_text(report: &report::Report) -> String {
     let mut lines = vec![report.summary()];
     lines.extend(report.notes.iter().map(|(_, text)| text.clone()));
-    lines.extend(report.rows.iter().map(|row| format!("{}. {} {}", heading(row), row.problem, row.fix)));
+    for row in &report.rows {
+        lines.push(format!("{}. {} {}", heading(row), row.problem, row.fix));
+        lines.extend(row.command.iter().map(|command| format!("  {command}")));
+    }
     lines.join("\n")
 }

@@ -9,7 +9,7 @@ use onceover_args::check::CheckOptions;
 use onceover_backend::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_TIME, metered};
 use onceover_backend::{
     AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobIdScope, Key, Omission, Queue, QueueName, QueueStatus,
-    QueueSystem,
+    QueueSystem, System,
 };
 use onceover_connect::{AllQueues, ServerUrl};
 use onceover_explain::rows::finding::CODES;
@@ -88,6 +88,13 @@ pub async fn read(
         checker.check_patterns(queue).await?;
     }
     progress("");
+    if server.system() != System::Onceover && !queues.is_empty() {
+        checker.note(
+            Weight::None,
+            "Lost changes and unknown options were not checked, because only an Onceover broker records them."
+                .to_owned(),
+        );
+    }
     let mut report = checker.report;
     report.rows.retain(|row| !is_ignored(options, row.code, &row.queue));
     report.rows.sort_by_key(|row| (!row.is_error, CODES.iter().position(|code| *code == row.code), Reverse(row.count)));

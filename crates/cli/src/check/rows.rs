@@ -133,12 +133,13 @@ pub fn of_finding(queue: &QueueName, finding: Finding, server: &[String]) -> Row
     let command = match finding.evidence {
         Evidence::QueuedCopies { .. } => shell::flags_only("remove", server, &[flags[0], ("copies", &finding.pattern)]),
         Evidence::UnknownOption { .. } => None,
+        Evidence::LostChange => shell::flags_only("adds", server, &[flags[0], ("filter", "late:true")]),
         Evidence::MissingValue { has_adds, .. } => shell::flags_only(
             if has_adds { "adds" } else { "jobs" },
             server,
             &[flags[0], ("filter", &finding.search_text())],
         ),
-        _ => shell::command("why", server, &flags, &finding.example),
+        Evidence::CompletedId { .. } => shell::command("why", server, &flags, &finding.example),
     };
     Row {
         category: "pattern",

@@ -95,7 +95,8 @@ impl Finding {
     /// Returns whether no correct program would do this. Retention by count cannot make a job run only once.
     pub fn is_error(&self) -> bool {
         match self.evidence {
-            Evidence::MissingValue { .. } => true,
+            // These words can also be real values, as in a cursor or a mode.
+            Evidence::MissingValue { value, dropped, .. } => dropped > 0 || !matches!(value, "null" | "None"),
             Evidence::CompletedId { dropped, is_kept_by_count } => is_kept_by_count && dropped >= INSISTENT_ADDS,
             Evidence::LostChange | Evidence::QueuedCopies { .. } | Evidence::UnknownOption { .. } => false,
         }
@@ -134,7 +135,7 @@ impl Finding {
                     format!(" {} keep dropping adds.", self.counted("completed job"))
                 };
                 format!(
-                    "Job {example} has completed, and its ID has dropped at least {} since.{others}",
+                    "Job {example} has completed, and its ID has dropped at least {}.{others}",
                     plural(*dropped, "add")
                 )
             }
@@ -145,31 +146,38 @@ impl Finding {
             Evidence::QueuedCopies { largest, sets, payload, ignored, .. } => {
                 let names: Vec<String> = ignored.iter().map(|path| code(path)).collect();
                 let apart = if names.is_empty() { String::new() } else { format!(", apart from {}", names.join(", ")) };
-                let jobs = self.counted("queued job");
+                let named = if ["", "*", "__default__"].contains(&self.pattern.as_str()) {
+                    String::new()
+                } else {
+                    format!(" named {}", code(&self.pattern))
+                };
+                let jobs = self.counted("queued job") + &named;
                 let payload = code(payload);
                 match sets {
-                    1 => format!("{jobs} have the same name and payload{apart}: {payload}. One is job {example}."),
+                    1 => format!("{jobs} have the same payload{apart}: {payload}. One is job {example}."),
                     _ => format!(
-                        "{jobs} are copies of only {} different jobs. For example, {} have the name and payload of job {example}{apart}: {payload}.",
+                        "{jobs} have only {} different payloads{apart}. For example, {} of them have {payload}, including job {example}.",
                         count(*sets),
                         count(*largest)
                     ),
                 }
             }
             Evidence::UnknownOption { .. } => {
-                format!("{} had the option {example}, which had no effect.", self.counted("add"))
+                format!("{} had the option {example}.", self.counted("add"))
             }
         }
     }
 
     pub fn fix(&self) -> String {
         match &self.evidence {
-            Evidence::MissingValue { .. } => "Check the value before you build the key or ID. If a task has no such value, add it without one.".to_owned(),
-            Evidence::CompletedId { .. } => {
-                "If the work should run again, remove the job, and set `removeOnComplete: true` so that the ID becomes free.".to_owned()
+            Evidence::MissingValue { .. } => "Correct the code that builds it, or add such tasks without a key or ID. The finding ends a day after the last such add.".to_owned(),
+            Evidence::CompletedId { is_kept_by_count, .. } => {
+                let once = " If it must run only once, keep it by `age`: with a count, other jobs decide when the ID becomes free.";
+                let once = if *is_kept_by_count { once } else { "" };
+                format!("If the work should run again, remove the job, and set `removeOnComplete: true`.{once}")
             }
             Evidence::LostChange => {
-                "If the change matters, replay the add once the key is free. The add's advice says how to keep such changes.".to_owned()
+                "If the change matters, replay the add once the key is free. To keep such changes, use a key with `keepLastIfActive`.".to_owned()
             }
             Evidence::QueuedCopies { has_same_key: true, .. } => {
                 "The jobs have the same key, but it expired or was released while the first one waited. Without a `ttl`, the key is held until its job finishes.".to_owned()
@@ -179,7 +187,7 @@ impl Finding {
                     System::Bull => "the same `jobId`, with `removeOnComplete` and `removeOnFail`",
                     System::BullMq | System::Bunqueue | System::Onceover => "the same key: `deduplication: { id }`",
                 };
-                format!("If one job is enough, give these adds {option}. Leave any time or random part out of it.")
+                format!("If one job is enough, give these adds {option}. Do not put a time or a random part in a key or `jobId`.")
             }
             Evidence::UnknownOption { sentence } => sentence.clone(),
         }
