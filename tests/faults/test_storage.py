@@ -1,4 +1,5 @@
 """What a running broker does when its file misbehaves: a clear error, nothing acknowledged lost, and no restart needed."""
+import contextlib
 import os
 import shutil
 import sqlite3
@@ -143,8 +144,12 @@ def test_damaged_page():
         same(broker.stop(), 0)
         whole = folder.file + ".whole"
         shutil.copy(folder.file, whole)
-        pages, told_of = os.path.getsize(whole) // 4096, 0
-        for page in range(1, pages, max(1, pages // 12)):
+        with contextlib.closing(sqlite3.connect(whole)) as database:
+            of_jobs = [page for (page,) in database.execute("SELECT pageno - 1 FROM dbstat WHERE name = 'jobs'")]
+        of_jobs = of_jobs[::max(1, len(of_jobs) // 4)]
+        pages = os.path.getsize(whole) // 4096
+        noticed = set()
+        for page in {*of_jobs, *range(1, pages, max(1, pages // 8))}:
             shutil.copy(whole, folder.file)
             with open(folder.file, "r+b") as file:
                 file.seek(page * 4096)
@@ -153,11 +158,11 @@ def test_damaged_page():
                 broker.start()
             except AssertionError:
                 until("it says why", lambda: "onceover.db" in broker.tail() and "backup" in broker.tail())
-                told_of += 1
+                noticed.add(page)
                 continue
             expect(broker, ids)
             broker.kill()
-        assert told_of > 3, "hardly a page is in use"
+        assert len(of_jobs) > 3 and noticed >= set(of_jobs), (of_jobs, noticed)
 
 
 def test_unreadable_row():

@@ -222,7 +222,7 @@ def test_bunqueues_own_features_are_refused(local):
                 "pauseGroup": {"group": "g", "paused": True}, "configureQueue": {"config": config},
                 "addWebhook": {"url": local.broker.url, "events": ["job.failed"]}}
     requests = [(kind, {**fields, "queue": queue}) for kind, fields in by_queue.items() for queue in (MAIL, "mail")]
-    requests += [("failJob", {"id": f"{MAIL}/3"}), 
+    requests += [("failJob", {"id": f"{MAIL}/3"}),
                  ("startRun", {"add": {"queue": MAIL}, "times": 2, "gapMs": 0, "connections": 1})]
     for kind, fields in requests:
         contains(local.ask(kind, **fields)["message"], "Only bunqueue queues support", "`mail` is a BullMQ")
