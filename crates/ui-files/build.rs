@@ -1,4 +1,4 @@
-//! Embeds the web UI by generating a table of its files for `lib.rs`.
+//! Embeds the web UI by generating a table of its deflated files for `lib.rs`.
 //!
 //! Uses `ui/dist` if it is newer than the sources. Otherwise the UI is built in `OUT_DIR`, so that `cargo install` needs no
 //! earlier step and does not modify the source tree. `ONCEOVER_PAGE=none` omits the UI, for machines without Node.
@@ -20,6 +20,7 @@ const SOURCES: [&str; 8] = [
     "tsconfig.json",
     "vite.config.ts",
 ];
+const DEFLATE_LEVEL: u8 = 6;
 /// On Windows npm is a script, which `Command` finds only with its extension.
 const NPM: &str = if cfg!(windows) { "npm.cmd" } else { "npm" };
 
@@ -56,13 +57,15 @@ fn embed() -> io::Result<()> {
     }
     files.sort();
     let mut table = String::from("&[\n");
-    for file in &files {
+    for (index, file) in files.iter().enumerate() {
         let name = file
             .strip_prefix(&dist)
             .expect("the file was collected from this folder")
             .to_string_lossy()
             .replace('\\', "/");
-        writeln!(table, "    (\"/{name}\", include_bytes!({file:?})),").expect("writing to a String cannot fail");
+        let deflated = out.join(format!("{index}.deflate"));
+        fs::write(&deflated, miniz_oxide::deflate::compress_to_vec(&fs::read(file)?, DEFLATE_LEVEL))?;
+        writeln!(table, "    (\"/{name}\", include_bytes!({deflated:?})),").expect("writing to a String cannot fail");
     }
     table.push_str("]\n");
     fs::write(out.join("page_files.rs"), table)

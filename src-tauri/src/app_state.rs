@@ -247,7 +247,7 @@ fn serve_http(
     });
     let rules = HttpConfig { listen: ListenConfig::default(), cors, read_only: false };
     let runtime = tauri::async_runtime::handle().inner().clone();
-    let ui_files = onceover_ui_files::FILES;
+    let ui_files = onceover_ui_files::read;
     let interface = HttpServer::new(broker, (inspector, settings), rules, ui_files, launch.http_port, runtime);
     let opened = interface.and_then(|interface| {
         if is_enabled {

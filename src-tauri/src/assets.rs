@@ -1,7 +1,7 @@
 //! Serves the UI to the window from the same embedded files as the web UI, so that the executable contains them only once.
 
 use onceover_http::assets;
-use onceover_ui_files::FILES;
+use onceover_ui_files::{paths, read};
 use std::borrow::Cow;
 use tauri::utils::assets::{AssetKey, AssetsIter, CspHash};
 use tauri::{Assets, Runtime};
@@ -10,11 +10,11 @@ pub struct UiAssets;
 
 impl<R: Runtime> Assets<R> for UiAssets {
     fn get(&self, key: &AssetKey) -> Option<Cow<'_, [u8]>> {
-        assets::find(FILES, key.as_ref()).map(|asset| Cow::Borrowed(asset.content))
+        assets::find(read, key.as_ref()).map(|asset| Cow::Borrowed(asset.content))
     }
 
     fn iter(&self) -> Box<AssetsIter<'_>> {
-        Box::new(FILES.iter().map(|&(path, content)| (Cow::Borrowed(path), Cow::Borrowed(content))))
+        Box::new(paths().filter_map(|path| Some((Cow::Borrowed(path), Cow::Borrowed(read(path)?)))))
     }
 
     /// Returns no hashes, because the UI has no inline scripts.

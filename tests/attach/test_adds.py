@@ -90,7 +90,7 @@ def test_sentences(redis, bullmq):
     bullmq.ask("schedule", *at, id="nightly", repeat={"pattern": "0 3 * * *"})
     code, out, said = onceoverd("adds", redis.url, "--queue", "told")
     same((code, len(out.splitlines())), (0, 4))
-    contains(out, "Created job `1`.", "Deduplicated: job `2` (waiting) holds `k` until it finishes.", "from schedule `nightly`")
+    contains(out, "Created job `1`.", "Deduplicated: job `2` (waiting) holds the key `k` until it finishes.", "from schedule `nightly`")
     contains(said, "does not record which client sent an add")
 
 

@@ -227,8 +227,8 @@ def test_an_old_add_says_what_has_changed(stage, redis, call):
     call("complete", id=job)
     show(stage, redis, "adds")
     stage.click("adds.row", decision="existing.key")
-    expect(stage.at("adds.why")).to_contain_text("Job 1 (waiting) held order-42.")
-    expect(stage.at("adds.since")).to_have_text("The job has completed. The key is no longer held.")
+    expect(stage.at("adds.why")).to_contain_text("Job 1 (waiting) held the key order-42.")
+    expect(stage.at("adds.since")).to_have_text("The job has since completed. The key is no longer held.")
 
 
 def test_a_duplicate_is_late_until_the_next_job_starts(stage, redis, call):
@@ -239,7 +239,7 @@ def test_a_duplicate_is_late_until_the_next_job_starts(stage, redis, call):
     call("send", options=KEY)
     stage.click("adds.chip.late")
     stage.click("adds.row", decision="existing.key")
-    expect(stage.at("adds.late")).to_contain_text("no job with this key has started since")
+    expect(stage.at("adds.late")).to_contain_text("No job with this key has started since")
     expect(stage.at("adds.advice")).to_contain_text("keepLastIfActive")
     call("complete", id=job)
     call("send", options=KEY)
@@ -253,8 +253,8 @@ def test_an_add_says_when_its_key_expires(stage, redis, call):
         call("send", options={"deduplication": {"id": "order-42", "ttl": 3 * 86_400_000}})
     show(stage, redis, "adds")
     stage.click("adds.row", decision="existing.key")
-    expect(stage.at("adds.since")).to_have_text("The job is now waiting. The key is still held.")
-    expect(stage.at("timeline.counts")).to_have_text(re.compile("expires in [23]d"))
+    expect(stage.at("timeline")).to_contain_text("Job 1 is waiting, and the key is held")
+    expect(stage.at("timeline")).to_have_text(re.compile("Expires in [23]d"))
 
 
 def test_a_duplicate_is_not_replayed_under_the_name_of_another_job(stage, redis, call):

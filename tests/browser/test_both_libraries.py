@@ -31,23 +31,24 @@ def open_duplicate(page, library):
 def test_a_duplicate_is_explained_and_leads_to_its_key_and_job(page, library):
     owner = open_duplicate(page, library)
     expect_parts(page.at("adds.why"), "Deduplicated", owner[-6:], "user-42")
-    expect_parts(page.at("adds.drawer"), "Payload discarded", '"free"', '"pro"')
+    expect_parts(page.at("adds.drawer"), "payload discarded", '"free"', '"pro"')
     page.at("adds.why").get_by_role("link", name="user-42").click()
     expect(page.at("keys.collapsed")).to_have_text("1 add, 1 with a different payload")
+    page.at("keys.details").click()
     page.at("keys.ownerLink").click()
     expect(page.at("jobs.id")).to_contain_text(owner[-6:])
     expect(page.at("jobs.data")).to_contain_text("free")
+    page.at("jobs.details").click()
     page.at("jobs.showAdds").click()
     expect(page.at("adds.row")).to_have_count(2)
     page.at("adds.chip.dataDiffers").click()
     expect(page.at("adds.row")).to_have_count(1)
 
 
-def test_a_duplicate_has_advice_steps_and_a_response(page, library):
+def test_a_duplicate_has_advice_and_a_response(page, library):
     owner = open_duplicate(page, library)
     expect(page.at("adds.advice")).to_contain_text("replace: true")
-    expect_parts(page.at("adds.steps"), "Key lookup", "waiting")
-    page.at("adds.tab.response").click()
+    page.at("adds.details").click()
     expect(page.at("adds.answered")).to_contain_text(owner)
 
 

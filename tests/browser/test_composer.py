@@ -187,7 +187,7 @@ def test_large(page):
     page.wire.call("PUSH", queue="large", name="task", data=data)
     seq = newest(page, "queue:large")["seq"]
     page.show("adds", open=seq)
-    page.at("adds.tab.request").click()
+    page.at("adds.details").click()
     page.at("adds.data.copy").click()
     until("the whole is copied", lambda: page.page.evaluate("async () => (await navigator.clipboard.readText()).length") > 9_000_000)
     same(json.loads(page.page.evaluate("() => navigator.clipboard.readText()")), data)

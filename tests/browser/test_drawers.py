@@ -89,7 +89,7 @@ def test_release_spares_an_owner_that_the_dialog_did_not_name(page):
 def test_an_old_add_says_what_has_changed(page):
     owner = open_duplicate(page)
     expect(page.at("adds.since")).to_have_count(0)
-    expect(page.at("adds.fact")).to_have_text("Payload discarded")
+    expect(page.at("adds.why").locator("h2")).to_have_text("Deduplicated, payload discarded")
     expect(page.page.get_by_role("columnheader", name="Job name")).to_have_count(0)
     page.wire.call("PULL", queue="mail")
     page.wire.call("ACK", id=owner)
@@ -153,6 +153,7 @@ def test_removed_key_tabs_still_work_as_links_and_filters(page):
 def test_the_drawer_resizes_and_a_stack_has_one_frame_per_line(page):
     _, child = add_blocked_parent(page)
     page.show("jobs", open=child)
+    page.at("jobs.answer").get_by_text("Stack trace").click()
     expect(page.at("jobs.stack")).to_have_js_property("clientHeight", 19 * len(STACK))
     assert page.at("jobs.stack").evaluate("stack => stack.scrollWidth <= stack.clientWidth"), "a line number is out of view"
     drawer, edge = page.at("jobs.drawer"), page.page.get_by_role("separator", name="Drawer width")

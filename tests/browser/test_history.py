@@ -217,8 +217,8 @@ def test_life(clock, browser):
         world.jump(900)
         world.work(seconds=30, owner="second")
         world.restart(world.broker.stop)
-        pieces = ["Delayed", "Waited for a worker", "Failed: no route (worker first", "Backoff before attempt 2", "Waited for a worker", "Completed (worker second"]
-        expect(world.page(f"jobs?open={id_}").page.get_by_test_id("jobs.life")).to_contain_text(pieces)
+        pieces = ["Delayed", "Waited for a worker", "Failed: no route Run 1, 20s, worker first", "Backoff before attempt 2", "Waited for a worker", "Completed Run 2, 30s, worker second"]
+        expect(world.page(f"jobs?open={id_}").page.get_by_test_id("timeline.event")).to_contain_text(pieces)
         spans = world.broker.rpc({"type": "job", "id": id_})["life"]
         same([span["from"] for span in spans[1:]], [span["to"] for span in spans[:-1]])
 

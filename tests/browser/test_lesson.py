@@ -7,6 +7,7 @@ from xml.etree import ElementTree
 import pytest
 from playwright.sync_api import expect
 
+from browser.libraries import BullMq
 from browser.playground import Play
 from kit.assertions import same, until
 from kit.connections import connect
@@ -46,7 +47,7 @@ def test_opens_with_the_answer(play):
     expect(play.at("name")).to_have_text(TITLES)
     expect(play.at("ran")).to_have_text(RESULTS)
     expect(play.at("explanation")).to_contain_text(["A TTL", "With extend", "With replace", "BullMQ differs"])
-    expect(controls(play)).to_have_count(9)
+    expect(controls(play)).to_have_count(10)
     for width, height in SIZES:
         play.page.set_viewport_size({"width": width, "height": height})
         expect_lesson_in_view(play)
@@ -67,14 +68,37 @@ def test_controls_on_request(play):
 
 
 def test_full_screen(play):
-    """full screen has the whole lesson at twice the size, and no editing controls"""
+    """full screen asks the question at twice the size, steps with a clicker, and reveals the answer last"""
     play.page.set_viewport_size({"width": 1920, "height": 1080})
     play.at("edit").click()
     play.at("present").click()
     expect(play.at("name")).to_have_text(TITLES)
     until("the lesson is enlarged", lambda: play.lane(0, "ran").bounding_box()["height"] >= 44)
+    expect(play.at("ran")).to_have_text(["No adds yet"] * 3)
+    expect(controls(play)).to_have_count(8)
+    for key, adds in [("PageDown", 1), ("ArrowRight", 2), ("ArrowRight", 3), ("PageUp", 2)]:
+        play.page.keyboard.press(key)
+        expect(play.lane(1, "add-mark")).to_have_count(adds)
+        expect(play.lane(1, "ttlReset")).to_have_count(adds - 1)
+    expect(play.at("stepText").nth(1)).to_contain_text("Extended")
+    expect(play.at("explanation")).to_have_count(0)
+    for _ in range(30):
+        play.page.keyboard.press("PageDown")
+    expect(play.at("ran")).to_have_text(RESULTS)
     expect_lesson_in_view(play)
-    expect(controls(play)).to_have_count(7)
+
+
+def test_the_library_changes_only_when_chosen(play, broker):
+    with BullMq(broker) as program:
+        program.add("mail", "user-42")
+    play.page.reload()
+    expect(play.at("ran")).to_have_text(RESULTS)
+    choose(play.page, "playground.library", "bullmq")
+    for _ in range(2):
+        expect(play.lane(2, "ran")).to_have_text("Ran twice: v3, v5")
+        # BullMQ's `replace` keeps the TTL.
+        expect(play.lane(2, "ttlReset")).to_have_count(0)
+        play.page.reload()
 
 
 def test_space_runs_in_full_screen(play):
@@ -243,7 +267,7 @@ def test_a_compared_add_stays_with_its_server(redis, broker, stage):
     expect(stage.at("playground.title")).to_have_text("Your adds")
     connect(stage, redis.url)
     stage.click("nav.playground")
-    expect(stage.at("playground.options").first).to_contain_text("BullMQ")
+    expect(stage.at("playground.name")).to_have_text(TITLES)
     expect(stage.at("playground.title")).not_to_have_text("Your adds")
 
 

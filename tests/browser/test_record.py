@@ -1,4 +1,4 @@
-"""The UI shows how each add's job ended, the records of removed jobs, and a worker that has disconnected."""
+"""The UI shows how each add's job ended, and the records of removed jobs."""
 from playwright.sync_api import expect
 
 from kit.assertions import until
@@ -15,16 +15,9 @@ def test_a_removed_job_can_be_found_and_replayed(page):
     expect(page.at("jobs.row")).to_have_count(3)
     page.at("jobs.row", state="failed").click()
     expect(page.at("jobs.answer")).to_contain_text("Failed, removed")
-    expect(page.at("jobs.life.stack")).to_have_count(3)
+    page.at("timeline").get_by_role("button", name="more events").click()
+    expect(page.at("timeline.stack")).to_have_count(3)
     expect(page.at("jobs.retry")).to_have_count(0)
     page.at("jobs.replay").click()
     page.at("composer.send").click()
     until("the job is added again", lambda: [row["name"] for row in page.broker.rpc({"type": "jobs", "limit": 9})["rows"]] == ["refund"])
-
-
-def test_a_job_whose_worker_has_crashed(page):
-    play(page.broker, "crash", "bullmq6")
-    page.show("jobs")
-    expect(page.at("jobs.row")).to_contain_text("Worker disconnected")
-    page.at("jobs.row").click()
-    expect(page.at("jobs.answer")).to_contain_text("It disconnected")

@@ -79,38 +79,38 @@ def created_again(case):
 def existing_key(case):
     first = case.add(deduplication=HOUR)
     case.add(deduplication=HOUR)
-    return ["Deduplicated: No job was created. Job", first.id[-6:], "(waiting) held the key k, with", "with 59m|with 1h"]
+    return ["Deduplicated, no job created: Job", first.id[-6:], "(waiting) held the key k, with", "with 59m|with 1h"]
 
 
 def existing_key_until_it_ends(case):
     case.add(deduplication={"id": "k"})
     case.start()
     case.add(deduplication={"id": "k"})
-    return ["(active) held the key k, with no TTL"]
+    return ["held the key k, and had already started"]
 
 
 def existing_job_id(case):
     case.add(job_id="order-123")
     case.add(job_id="order-123")
-    return ["Deduplicated: No job was created. A waiting job already had the ID order-123."]
+    return ["Deduplicated, no job created: A waiting job already had the ID order-123."]
 
 
 def existing_elsewhere(case):
     case.raw(queue="notifications", jobId="order-124")
     case.add(job_id="order-124")
-    return ["Deduplicated: No job was created. Job order-124 already existed in queue notifications", "shared by all queues", "nothing was added to existing-elsewhere"]
+    return ["Deduplicated, no job created: Job order-124 already existed in queue notifications", "shared by all queues", "nothing was added to existing-elsewhere"]
 
 
 def existing_hash(case):
     case.raw(dedup={"hash": True})
     case.raw(dedup={"hash": True})
-    return ["Deduplicated: No job was created. Job", "had the same payload hash"]
+    return ["Deduplicated, no job created: Job", "had the same payload hash"]
 
 
 def extended(case):
     case.add(deduplication=HOUR)
     case.add(deduplication={**HOUR, "ttl": 60_000, "extend": True})
-    return ["Extended: No job was created. Job", "(waiting) kept the key. The remaining TTL was reset from ", " to 1m."]
+    return ["Extended, no job created: Job", "(waiting) kept the key k. The remaining TTL was reset from ", " to 1m."]
 
 
 def extended_no_ttl(case):
@@ -198,23 +198,23 @@ CASES = [
 def data_differs(case):
     case.add({"n": 1}, deduplication=HOUR)
     case.add({"n": 2}, deduplication=HOUR)
-    return ["Deduplicated: No job was created. Job"]
+    return ["Deduplicated, payload discarded: Job"]
 
 
 def key_not_taken(case):
     case.add(job_id="order-125")
     case.add(job_id="order-125", deduplication=HOUR)
-    return ["Deduplicated: No job was created. A waiting job already had the ID order-125"]
+    return ["Deduplicated, no job created: A waiting job already had the ID order-125"]
 
 
 def job_id_not_used(case):
     case.add(deduplication=HOUR)
     case.add(job_id="order-126", deduplication=HOUR)
-    return ["Deduplicated: No job was created. Job"]
+    return ["Deduplicated, no job created: Job"]
 
 
 CASES += [
-    ("existing.key", data_differs, ["payload discarded"]),
+    ("existing.key", data_differs, []),
     ("existing.job_id", key_not_taken, ["key not taken"]),
     ("existing.key", job_id_not_used, ["job id not used"]),
 ]
@@ -229,7 +229,7 @@ def read(request, queue, code, wanted):
 
     def sentence():
         # The drawer shows the decision as a headline above its reason.
-        return ": ".join(page.at("adds.why").locator(part).inner_text() for part in ("h2", "p"))
+        return ": ".join(" ".join(part.text_content().split()) for part in (page.at("adds.why").locator("h2"), page.at("adds.reason")))
 
     for part in wanted:
         until(f"{part!r} is in {sentence()!r}", lambda: any(option in sentence() for option in part.split("|")))
@@ -243,8 +243,6 @@ def test_sentence(request, broker, code, make, facts):
     seen = read(request, case.name, code, make(case))
     for fact in facts:
         expect(seen.filter(has_text=fact)).not_to_have_count(0)
-    if not facts:
-        expect(seen.filter(has_text="payload discarded")).to_have_count(0)
 
 
 def small_files():

@@ -173,20 +173,28 @@ def keys_bulk(stage):
     stage.see("keys.bulk.dialog")
 
 
-def jobs_tab(name):
+def job_drawer(*clicks):
     def scene(stage):
         stage.go(f"jobs?open={job(stage.broker, queue='reports', state='failed')}")
-        stage.click(f"jobs.tab.{name}")
+        stage.see("jobs.answer")
+        for testid in clicks:
+            stage.click(testid)
     return scene
 
 
 def jobs_actions(item, shown):
     def scene(stage):
-        jobs_tab("overview")(stage)
+        job_drawer()(stage)
         stage.click("jobs.actions")
         stage.click(item)
         stage.see(shown)
     return scene
+
+
+def jobs_family(stage):
+    stage.go("jobs?open=book")
+    stage.click("jobs.details")
+    stage.see("jobs.family.children")
 
 
 def jobs_editor(stage):
@@ -369,7 +377,7 @@ SCENES = {
     "adds-filter-mistake": adds_mistake,
     "adds-paused": paused,
     "keys": plain("keys", "keys.row"),
-    "keys-open": plain("keys?open=sync/sync-task", "keys.holds"),
+    "keys-open": plain("keys?open=sync/sync-task", "timeline.event"),
     "keys-release": keys_release,
     "keys-window": keys_window,
     "keys-bulk": keys_bulk,
@@ -377,15 +385,15 @@ SCENES = {
     **HISTORY_SCENES,
     "jobs": plain("jobs", "jobs.row"),
     "jobs-failed": plain("jobs?state=failed", "jobs.row"),
-    "jobs-open": jobs_tab("overview"),
+    "jobs-open": job_drawer(),
     "jobs-actions": jobs_actions("jobs.unavailable", "jobs.unavailable.promote"),
     "jobs-remove": jobs_actions("jobs.remove", "jobs.remove.dialog"),
-    "jobs-timeline": jobs_tab("timeline"),
-    "jobs-logs": jobs_tab("logs"),
-    "jobs-raw": jobs_tab("raw"),
+    "jobs-details": job_drawer("jobs.details"),
+    "jobs-logs": job_drawer("jobs.logLines"),
+    "jobs-raw": job_drawer("jobs.rawData"),
     "jobs-editor": jobs_editor,
     "jobs-bulk": jobs_bulk,
-    "jobs-family": plain("jobs?open=book", "jobs.family.children"),
+    "jobs-family": jobs_family,
     "jobs-flow": plain("jobs?open=page-1&tab=Flow", "jobs.flow.why"),
     "history": plain("history", "history.error"),
     "jobs-queue": plain(f"jobs?queue={LONG_QUEUE}", "jobs.queueStrip"),

@@ -36,7 +36,7 @@ def show_add(stage):
 
 def show_key(stage):
     stage.go("keys?open=crm/contact%253Acus_4417")
-    stage.see("keys.holds")
+    stage.see("timeline.event")
 
 
 SCENES = {"showcase": show_add, "showcase-key": show_key, "showcase-playground": plain("playground", "playground.explanation")}

@@ -249,7 +249,7 @@ def test_a_deferred_add_says_what_became_of_it(local, broker):
     overwritten = ["A later add overwrote this one, so it never ran."] * 2
     same([add["since"] for add in adds], overwritten + [f"This add later became job {job}." for job in created])
     for add in adds:
-        contains(add["steps"][-1], "the ID of the active job")
+        contains(add["steps"][-1], "was active")
 
 
 def test_an_add_says_that_its_queue_is_paused(local, broker):

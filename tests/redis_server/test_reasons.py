@@ -218,7 +218,7 @@ def test_warnings(broker, library):
     details = [broker.rpc({"type": "add", "seq": add["seq"]}) for add in logged(broker)]
     same([[fact["label"] for fact in add["row"]["facts"] if fact["warn"]] for add in details], [labels for _, labels in cases])
     contains(details[-1]["row"]["facts"][0]["text"], "mean `jobId`?", f"mean `{key_option(library)}.ttl`?")
-    contains(" ".join(details[2]["steps"]), "held by job `a`, which had already completed", "left")
+    contains(" ".join(details[2]["steps"]), "job `a` held", "had already completed", "left")
     same([fact["label"] for fact in details[4]["row"]["facts"]], ["ID reused"])
     same(details[2]["answered"], '"a"')
     contains(onceoverd("why", f"bunqueue://127.0.0.1:{broker.port}", "--queue", "docs", "other")[1], "mean `jobId`?")

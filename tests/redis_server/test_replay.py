@@ -141,12 +141,12 @@ def test_an_edited_payload_is_mentioned(page, add, request):
     add(1, "user:42")
     add(2, "user:42")
     page.show("adds", open=2)
-    expect(page.at("timeline.result")).to_have_text("No job has run. v1 is waiting. v2 was discarded.")
+    expect(page.at("timeline.counts")).to_have_text("2 adds, 0 runs, 1 discarded")
     [job] = jobs(page)
     detail = page.broker.rpc({"type": "job", "id": job})
     edit = {"type": "editJobData", "id": job, "generation": detail["generation"], "dataMark": detail["dataMark"], "dataText": '{"v": 2}'}
     assert page.broker.rpc(edit)["ok"]
     page.page.reload()
-    expect(page.at("timeline.result")).to_contain_text("payload was edited after its add")
+    expect(page.at("timeline.notes")).to_contain_text("payload was edited after its add")
     if request.node.callspec.id == "bunqueue":
         contains(page.broker.rpc({"type": "draft", "seq": 1})["notes"][0], "edited later")

@@ -21,6 +21,7 @@ FLAGS = {
     "extend": ["extend"],
     "replace": ["replace"],
     "extendReplace": ["extend", "replace"],
+    "reschedule": ["reschedule"],
     "keepLast": ["keepLastIfActive"],
     "keepLastReplace": ["keepLastIfActive", "replace"],
 }

@@ -139,6 +139,8 @@ def test_lanes_predict_the_system(broker, system, seeds):
     offered = next(view for view in broker.rpc({"type": "scenarios"})["ruleSets"] if view["id"] == system.rules)["strategies"]
     # The default strategy is played without and with a TTL.
     strategies = [name for option in offered for name in (("plain", "ttl") if option["strategy"] == "plain" else (option["strategy"],))]
+    # BullMQ 5 lacks this option, so it has a test of its own.
+    strategies = [name for name in strategies if name != "reschedule"]
     decisions = set()
     for seed in seeds:
         chance = random.Random(seed)
@@ -152,3 +154,20 @@ def test_lanes_predict_the_system(broker, system, seeds):
     if seeds == DEFAULT_SEEDS:
         missing = (COVERED | COVERED_BY_RULES[system.rules]) - decisions
         assert not missing, f"no script led to {sorted(missing)}"
+
+
+def test_reschedule(broker):
+    """a lane with `reschedule` predicts what BullMQ 6 does"""
+    rescheduled = 0
+    with contextlib.ExitStack() as stack:
+        system = BullMq(stack, "bullmq6")
+        for seed in (1, 2, 3):
+            chance = random.Random(seed)
+            specs = [{"rules": "bullmq", "strategy": "reschedule", "ttlMs": ttl, "delayMs": delay, "removeWhenFinished": False}
+                     for ttl, delay in [(None, 253), (1_505, 903), (None, 0)]]
+            script = random_script(chance)
+            for lane in simulate(broker, specs, script):
+                rescheduled += sum("`reschedule` restarted" in add["why"] for add in lane["adds"])
+                mismatch = find_mismatch(system, lane, script)
+                assert mismatch is None, f"seed {seed}, {lane['spec']}: {mismatch}"
+    assert rescheduled > 20

@@ -38,6 +38,10 @@ def history_and_run(broker, queue, is_job_id=False):
     return broker.rpc({"type": "keyHistory", **query}), broker.rpc({"type": "playground", "session": "test", "act": act})["run"]
 
 
+def leaves(events):
+    return [leaf for event in events for leaf in (leaves(event["events"]) if "events" in event else [event])]
+
+
 def check(broker, queue, is_job_id, ran):
     history, played = history_and_run(broker, queue, is_job_id)
     context = json.dumps({"queue": queue, "ran": ran, "scenario": played["scenario"]})
@@ -46,6 +50,12 @@ def check(broker, queue, is_job_id, ran):
     assert payloads_run(played["lanes"][0]) == payloads_run(history), context
     assert played["explanation"][0].startswith("The first lane reproduces"), context
     assert history["notes"] == [], context
+    events = leaves(history["events"])
+    times = [event["at"] for event in events if "at" in event]
+    assert times == sorted(times), context
+    assert [event["kind"] for event in events].count("started") == len(ran), context
+    assert "unknown" not in [event["kind"] for event in events], context
+    assert {add["seq"] for add in history["adds"]} <= {event.get("seq") for event in events}, context
 
 
 def random_plan(seed, library):

@@ -99,7 +99,8 @@ fn simplify(name: &str) -> String {
     name.chars().filter(char::is_ascii_alphanumeric).map(|letter| letter.to_ascii_lowercase()).collect()
 }
 
-fn is_incidental(name: &str, value: &Value, added_at: Option<i64>) -> bool {
+/// Returns whether a field holds a trace ID or the time of its add.
+pub fn is_incidental(name: &str, value: &Value, added_at: Option<i64>) -> bool {
     let name = simplify(name);
     let is_in = |names: &str| names.split_whitespace().any(|known| known == name);
     if is_in(TRACE_NAMES) {

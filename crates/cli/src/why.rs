@@ -6,7 +6,7 @@ use onceover_actions::why::{Answer, ask, to_json};
 use onceover_args::client::WhyOptions;
 use onceover_backend::{Backend, Error, ErrorKind, QueueSystem, System};
 use onceover_connect::{AllQueues, ServerUrl};
-use onceover_explain::api::view::{Diagnosis, Fix, FixAction, Why};
+use onceover_explain::api::view::{Diagnosis, Fix, FixAction, RecentAdd, Why};
 use onceover_explain::text::diagnosis::add_doubts;
 use onceover_terminal::{self as terminal, Style, Text};
 
@@ -69,8 +69,7 @@ pub async fn run(server: &AllQueues, address: &ServerUrl, options: &WhyOptions) 
                 format!("{}Queue {}", if index > 0 { "\n" } else { "" }, why.queue),
             ));
         }
-        let adds = why.recent_adds.iter().flatten().map(|add| format!("{}  {}", time(add.at), add.why));
-        for (style, line) in lines(why, adds.collect()) {
+        for (style, line) in lines(why, recent_lines(why.recent_adds.as_deref().unwrap_or_default())) {
             terminal::print(Text::styled(style, line));
         }
     }
@@ -80,6 +79,19 @@ pub async fn run(server: &AllQueues, address: &ServerUrl, options: &WhyOptions) 
         terminal::note(format!("\nThe commands above do not contain the {secret}. They read it from {variable}."));
     }
     Ok(0)
+}
+
+/// Formats recent adds, newest first. Consecutive adds with the same explanation share one line.
+fn recent_lines(adds: &[RecentAdd]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for same in adds.chunk_by(|newer, older| newer.why == older.why) {
+        let repeats = match same {
+            [_, .., oldest] => format!(" ({} times since {})", same.len(), time(oldest.at)),
+            _ => String::new(),
+        };
+        lines.push(format!("{}  {}{repeats}", time(same[0].at), same[0].why));
+    }
+    lines
 }
 
 fn has_command(why: &Why) -> bool {

@@ -147,6 +147,8 @@ const TYPES: &[Exported] = &types![
     LaneTotals,
     LaneJob,
     LaneKey,
+    StoryEvent,
+    StoryEventKind,
     LaneSpan,
     LaneDifference,
     LaneSpec,

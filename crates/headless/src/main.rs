@@ -281,7 +281,7 @@ fn serve_ui(
     let settings = UiSettings::transient(rules.read_only);
     let inspector = inspector.with_settings(settings.clone());
     let port = sockets.addr().port();
-    let ui_files = onceover_ui_files::FILES;
+    let ui_files = onceover_ui_files::read;
     let interface = HttpServer::new(broker, (inspector, &settings), rules, ui_files, port, Handle::current())?;
     interface.open(sockets)?;
     Ok(interface)

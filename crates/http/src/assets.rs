@@ -1,7 +1,7 @@
 //! Finds the web UI's files, which the programs embed.
 
-/// The absolute URL path and the content of each file.
-pub type Files = &'static [(&'static str, &'static [u8])];
+/// Returns the content of the file with an absolute URL path.
+pub type Files = fn(&str) -> Option<&'static [u8]>;
 
 /// Served if the program was built without the web UI.
 const FALLBACK: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Onceover</title>\
@@ -21,8 +21,7 @@ pub struct Asset {
 #[must_use]
 pub fn find(files: Files, path: &str) -> Option<Asset> {
     let path = if path == "/" { "/index.html" } else { path };
-    let found = files.iter().find(|(name, _)| *name == path).map(|(_, content)| *content);
-    let content = found.or_else(|| (path == "/index.html").then_some(FALLBACK.as_bytes()))?;
+    let content = files(path).or_else(|| (path == "/index.html").then_some(FALLBACK.as_bytes()))?;
     Some(Asset { media_type: media_type(path), content, immutable: path.starts_with("/assets/") })
 }
 

@@ -2,11 +2,12 @@
 
 use super::*;
 
-const FILES: Files = &[("/index.html", b"the page")];
+const FILES: Files = |path| (path == "/index.html").then_some(b"the page");
+const NO_FILES: Files = |_| None;
 
 #[test]
 fn index_or_its_fallback_always_exists() {
-    for (files, content) in [(FILES, "the page"), (Files::default(), FALLBACK)] {
+    for (files, content) in [(FILES, "the page"), (NO_FILES, FALLBACK)] {
         let index = find(files, "/").expect("the index exists");
         assert_eq!(Some(index), find(files, "/index.html"));
         assert_eq!((index.media_type, index.immutable), ("text/html; charset=utf-8", false));

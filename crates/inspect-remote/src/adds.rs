@@ -5,6 +5,7 @@ use crate::compose::if_queue_exists;
 use crate::connection::Connection;
 use crate::local::broker_down;
 use crate::log::superseded;
+use crate::origin::Origin;
 use crate::replay;
 use onceover_backend::job_options::long_name;
 use onceover_backend::{Add, Backend, Capability, Content, Decision, JobState, Key, KeyKind, QueueSystem, StuckReason};
@@ -21,18 +22,15 @@ use onceover_explain::rows::add::{AddFacts, build_filter};
 use onceover_explain::rows::remote::{UNREPORTED_ADD_FIELDS, add_facts, add_row};
 use onceover_explain::rows::values::payload_text;
 use onceover_explain::text::content::{text_or_size, undecided_note};
-use onceover_explain::text::decision::{OVERWRITTEN, advice, advised_trial, became, script_response, traced_steps};
+use onceover_explain::text::decision::{Since, advice, advised_trial, script_response};
 use onceover_explain::text::key::stuck_cause;
-use onceover_explain::text::queue_health::PAUSED;
-use onceover_explain::text::record::end_sentence;
-use onceover_explain::text::words::{self, chip, decision_code, is_deduplicated};
+
+use onceover_explain::text::words::{chip, decision_code, is_deduplicated};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// A job whose timestamp is later than an add by more than this is another job. Producers set it from their own clocks.
 const CLOCK_SKEW_MAX_MS: i64 = 60_000;
-/// How many of a key's newest adds are searched for the one that overwrote a deferred add.
-const LATER_ADDS_MAX: usize = 1_000;
 
 /// Returns a page of adds, newest first.
 pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
@@ -103,7 +101,7 @@ impl Connection {
         let (text, kind) = (text.clone(), *kind);
         let is_wanted =
             move |key: Option<&str>, job: Option<&str>| Some(&*text) == if kind == KeyKind::Key { key } else { job };
-        let Some(broker) = &self.broker else {
+        let Origin::Local { broker, .. } = &self.origin else {
             let cache = self.cache();
             let adds = cache
                 .log
@@ -111,7 +109,7 @@ impl Connection {
                 .filter(|(_, add)| add.queue == *queue && is_wanted(add.key.as_deref(), add.job.as_deref()));
             return Ok(adds.take(max).map(|(seq, add)| (seq, add.clone())).collect());
         };
-        let queue = self.ids.queue(queue).into_owned();
+        let queue = self.origin.ids().queue(queue).into_owned();
         let is_wanted = move |entry: &&AddEntry| {
             entry
                 .scripted()
@@ -127,13 +125,13 @@ impl Connection {
     }
 
     pub async fn logged_add(&self, seq: u64) -> Result<Add, ApiError> {
-        let add = match &self.broker {
-            Some(broker) => broker
+        let add = match &self.origin {
+            Origin::Local { broker, .. } => broker
                 .view(move |core| core.add_log.get(seq).cloned())
                 .await
                 .map_err(broker_down)?
                 .and_then(|entry| self.convert(&entry)),
-            None => self.cache().log.get(seq).cloned(),
+            Origin::Remote => self.cache().log.get(seq).cloned(),
         };
         add.ok_or_else(|| add_not_found(seq))
     }
@@ -150,7 +148,7 @@ impl Connection {
     /// Returns those of the adds whose job ID a later add has given to a new job.
     pub(crate) async fn with_reused_job_id(&self, seqs: Vec<u64>) -> Result<BTreeSet<u64>, ApiError> {
         let Some(&oldest) = seqs.iter().min() else { return Ok(BTreeSet::new()) };
-        let Some(broker) = &self.broker else { return Ok(self.cache().log.with_reused_job_id(&seqs)) };
+        let Origin::Local { broker, .. } = &self.origin else { return Ok(self.cache().log.with_reused_job_id(&seqs)) };
         let search = broker.view(move |core| {
             let adds = seqs.iter().filter_map(|seq| {
                 let entry = core.add_log.get(*seq)?;
@@ -170,8 +168,9 @@ impl Connection {
 
     /// Returns an entry of the broker's log if it belongs to this connection's database.
     pub(crate) fn convert(&self, entry: &AddEntry) -> Option<Add> {
-        let scripted =
-            entry.scripted().filter(|add| self.ids.0 == Some(QueueSystem::BullMq { database: add.database }))?;
+        let scripted = entry
+            .scripted()
+            .filter(|add| self.origin.ids().0 == Some(QueueSystem::BullMq { database: add.database }))?;
         let add = scripted.to_add(entry);
         Some(Add { queue: self.cache().names.find(&scripted.queue).cloned().unwrap_or(add.queue), ..add })
     }
@@ -189,16 +188,12 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
             .map(|detail| detail.job),
         None => None,
     };
-    let added_at = job.as_ref().and_then(|job| job.added_at).filter(|_| connection.broker.is_none());
+    let added_at = job.as_ref().and_then(|job| job.added_at).filter(|_| !connection.origin.is_local());
     let is_id_reused = is_id_reused || added_at > Some(add.at.saturating_add(CLOCK_SKEW_MAX_MS));
     let job = job.filter(|_| !is_id_reused);
     let state = job.as_ref().map_or(JobState::Gone, |job| job.state);
     let is_job_gone = add.job.is_some() && state == JobState::Gone;
-    let since = match deferred_outcome(connection, seq, add).await? {
-        Some(outcome) => Some(outcome),
-        None if is_id_reused => Some(format!("{} A later add reused its ID.", gone_sentence(add))),
-        None => current_state(connection, add, state).await?,
-    };
+    let since = Since { is_id_reused, ..crate::since::read(connection, seq, add, state).await? }.describe();
     let recorded = connection.backend.load_add(add).await?;
     let refusal = replay::refusal(connection, recorded.as_ref().unwrap_or(add), job.as_ref()).await;
     let (data, owner_data, asked) = match recorded {
@@ -227,66 +222,18 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
         // A warning already describes a stuck key and its job.
         since: since.filter(|_| !is_stuck),
         is_job_gone,
+        steps: vec![row.why.clone()],
         row,
         asked,
-        steps: traced_steps(add),
         advice: advice(add),
         trial: advised_trial(add),
         key_before: None,
         key_after: None,
         data: data.as_ref().map(text),
         owner_data: owner_data.as_ref().map(text),
-        answered: if connection.broker.is_some() { script_response(add) } else { String::new() },
+        answered: if connection.origin.is_local() { script_response(add) } else { String::new() },
         can: connection.can().into_iter().chain([replay]).collect(),
     })
-}
-
-fn gone_sentence(add: &Add) -> String {
-    let end = add.trace.end.as_deref().filter(|end| end.is_removed);
-    end.map_or_else(|| "The job no longer exists.".to_owned(), end_sentence)
-}
-
-fn is_deferred(add: &Add) -> bool {
-    matches!(add.decision, Decision::Deferred | Decision::DeferredUpdated)
-}
-
-/// Says what became of a deferred add, if the log shows it.
-async fn deferred_outcome(connection: &Connection, seq: u64, add: &Add) -> Result<Option<String>, ApiError> {
-    let Some(key) = add.key.as_ref().filter(|_| is_deferred(add)) else { return Ok(None) };
-    let adds = connection.adds_of(&(add.queue.clone(), key.clone(), KeyKind::Key), LATER_ADDS_MAX).await?;
-    let next = adds.iter().rev().skip_while(|(other, _)| *other != seq).skip(1).find(|(_, later)| is_deferred(later));
-    if next.is_some_and(|(_, next)| next.decision == Decision::DeferredUpdated && next.job == add.job) {
-        return Ok(Some(OVERWRITTEN.to_owned()));
-    }
-    Ok(add.trace.job.as_ref().and_then(|job| job.deferred_job.as_deref()).map(|id| became(&words::code(id))))
-}
-
-/// Describes an add's job and key as they are now. Servers do not record their earlier states.
-async fn current_state(connection: &Connection, add: &Add, state: JobState) -> Result<Option<String>, ApiError> {
-    let Some(id) = &add.job else { return Ok(None) };
-    let job = if is_deferred(add) { format!("Job {}", words::code(id)) } else { "The job".to_owned() };
-    let is_paused = connection.cache().queues.get(&add.queue).is_some_and(|queue| queue.is_paused == Some(true));
-    let job = match state {
-        JobState::Gone if !is_deferred(add) => gone_sentence(add),
-        JobState::Gone => format!("{job} no longer exists."),
-        JobState::Completed | JobState::Failed => format!("{job} has {}.", state.as_str()),
-        JobState::WaitingChildren => format!("{job} is now waiting for children."),
-        JobState::Waiting | JobState::Prioritized | JobState::Delayed if is_paused => {
-            format!("{job} is now {}. {PAUSED}", state.as_str())
-        }
-        state if state.is_unfinished() => format!("{job} is now {}.", state.as_str()),
-        _ => format!("{job} has no state."),
-    };
-    let has_key =
-        add.decision != Decision::ExistingJobId && connection.backend.capabilities().reason(Capability::Keys).is_none();
-    let Some(key) = add.key.as_ref().filter(|_| has_key) else { return Ok(Some(job)) };
-    let held = if_queue_exists(connection.backend.key(&add.queue.to_string(), key).await)?.flatten();
-    let key = match held.as_ref().and_then(|key| key.owner.as_ref()) {
-        Some(owner) if owner.id == *id => "The key is still held.".to_owned(),
-        Some(owner) => format!("The key is now held by job {}.", words::code(&owner.id)),
-        None => "The key is no longer held.".to_owned(),
-    };
-    Ok(Some(format!("{job} {key}")))
 }
 
 /// Lists the options that have a value, with the names that BullMQ's documentation uses. BullMQ adds `attempts: 0` itself.

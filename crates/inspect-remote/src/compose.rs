@@ -34,7 +34,7 @@ pub async fn send(connection: &Connection, add: &NewAdd, replaces: Option<&str>)
     };
     connection.cache().names.register(&target.queue);
     refresh_queue(connection, &target.queue).await;
-    let job_id = Some(connection.ids.job(&target.queue, &report.result.job));
+    let job_id = Some(connection.origin.ids().job(&target.queue, &report.result.job));
     let ending = Some(Ending::of_add(&report.result.job, report.is_created));
     Ok(ActionResult { job_id, ending, ..done(report.message) })
 }
@@ -53,7 +53,7 @@ pub async fn dry_run(connection: &Connection, add: &NewAdd) -> Result<DryRun, Ap
     let decision = prediction.decision;
     let replaced =
         prediction.held.as_ref().and_then(|key| key.owner.as_ref()).filter(|_| decision == DecisionCode::Replaced);
-    let name = if connection.broker.is_some() { target.queue.short() } else { target.queue.to_string() };
+    let name = if connection.origin.is_local() { target.queue.short() } else { target.queue.to_string() };
     let new_queue = format!("Queue {} does not exist yet. This add will create it.", code(&name));
     Ok(DryRun {
         decision,

@@ -5,6 +5,7 @@ use crate::edit::{self, LoadedPayloads};
 use crate::jobs::{self, Search};
 use crate::key_summary::{scan_status, stuck};
 use crate::new_job::add_options;
+use crate::origin::Origin;
 use crate::poller::{Poller, is_disconnected};
 use crate::{adds, compose, flow, history, job, keys, queues, replay, requeue, run_schedule, why};
 use onceover_actions::ui;
@@ -12,7 +13,6 @@ use onceover_activity::{Ending, Outcome};
 use onceover_backend::{
     Backend, BoxFuture, Capability, ErrorKind, Guarded, Instant, Key, KeyKind, Verdict, WriteAccess,
 };
-use onceover_broker::BrokerHandle;
 use onceover_engine::time::Millis;
 use onceover_explain::api::request::{ConnectionRequest, QueueAction, QueueQuery, Request};
 use onceover_explain::api::result::{bad_request, done};
@@ -22,7 +22,7 @@ use onceover_explain::api::view::{
 };
 use onceover_explain::compose::check::parse_command;
 use onceover_explain::query::limits::REMOTE_BATCH_SIZE;
-use onceover_explain::rows::names::Ids;
+
 use onceover_explain::text::words::duration;
 use parking_lot::{Mutex, MutexGuard};
 use std::sync::Arc;
@@ -41,9 +41,7 @@ pub struct Connection {
     /// Without secrets.
     pub address: String,
     pub backend: Guarded,
-    pub ids: Ids,
-    /// Set for a database of the local server, whose adds are in this broker's log.
-    pub broker: Option<BrokerHandle>,
+    pub origin: Origin,
     /// How often this window has found another server at the address.
     pub epoch: u32,
     /// When this connection replaced one whose server had changed.
@@ -69,8 +67,7 @@ impl Connection {
         Connection {
             address,
             backend,
-            ids: Ids::default(),
-            broker: None,
+            origin: Origin::Remote,
             epoch: 0,
             replaced_at: None,
             plans: ui::Plans::default(),

@@ -110,12 +110,13 @@ impl Connection {
             let cache = self.cache();
             let mut keys = cache.keys.values().peekable();
             while let Some(first) = keys.peek().copied() {
-                let of_queue = patterns.entry(self.ids.queue(&first.key.queue).into_owned()).or_default();
+                let of_queue = patterns.entry(self.origin.ids().queue(&first.key.queue).into_owned()).or_default();
                 while let Some(held) = keys.next_if(|held| held.key.queue == first.key.queue) {
                     of_queue.record_key(&held.key);
                 }
             }
-            let queues = cache.queues.values().map(|queue| (self.ids.queue(&queue.name).into_owned(), queue.clone()));
+            let queues =
+                cache.queues.values().map(|queue| (self.origin.ids().queue(&queue.name).into_owned(), queue.clone()));
             (queues.collect(), cache.now())
         };
         findings.search(&self.backend, queues, patterns, now).await
@@ -134,7 +135,7 @@ impl Connection {
                 return Ok(false);
             }
             for (_, add) in cache.log.before(u64::MAX) {
-                let of_queue = patterns.entry(self.ids.queue(&add.queue).into_owned()).or_default();
+                let of_queue = patterns.entry(self.origin.ids().queue(&add.queue).into_owned()).or_default();
                 of_queue.record_add(add, cache.now());
                 of_queue.lacks_adds = cache.log.is_full();
             }

@@ -33,7 +33,7 @@ impl FirstRead {
 impl Connection {
     /// Returns at once, except on a new connection.
     pub async fn finish_first_read(&self) {
-        while self.broker.is_none() && self.needs_first_read() {
+        while !self.origin.is_local() && self.needs_first_read() {
             if self.try_poll().await.is_none() {
                 sleep(CHECK_INTERVAL).await;
             }

@@ -3,6 +3,7 @@
 use crate::connection::Connection;
 use crate::job::read;
 use crate::local::broker_down;
+use crate::origin::Origin;
 use onceover_backend::{Backend, ErrorKind, JobDetail};
 use onceover_broker::CoreView;
 use onceover_explain::api::view::{ApiError, FlowView, JobState};
@@ -50,8 +51,8 @@ async fn removed_children(
     parent: &JobDetail,
     removed: &mut BTreeMap<String, JobDetail>,
 ) -> Result<Vec<String>, ApiError> {
-    let Some(broker) = &connection.broker else { return Ok(Vec::new()) };
-    let queue = connection.ids.queue(&parent.job.queue).into_owned();
+    let Origin::Local { broker, .. } = &connection.origin else { return Ok(Vec::new()) };
+    let queue = connection.origin.ids().queue(&parent.job.queue).into_owned();
     let id = parent.job.id.clone();
     let read = move |core: &CoreView<'_>| {
         let first = core
@@ -95,7 +96,7 @@ async fn read_related(connection: &Connection, name: &str) -> Result<Option<JobD
 fn add_node(connection: &Connection, tree: &mut Tree<String>, detail: JobDetail) {
     let (mut cache, job) = (connection.cache(), &detail.job);
     cache.names.register(&job.queue);
-    let (queue, state) = (&*connection.ids.queue(&job.queue), backend_state_view(job.state));
+    let (queue, state) = (&*connection.origin.ids().queue(&job.queue), backend_state_view(job.state));
     let may_fail = state == JobState::Failed && detail.may_fail;
     let error = job.error.as_ref().map(text_or_size);
     let name = if job.removed_at.is_some() { format!("{} (removed)", job.name) } else { job.name.clone() };

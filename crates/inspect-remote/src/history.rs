@@ -168,7 +168,7 @@ pub async fn record_finished_jobs(connection: &Connection, hotspots: &mut Hotspo
     for job in &sample(connection, hotspots.query.queue.as_deref()).await?.jobs {
         let error = job.error.as_ref().map(text_or_size);
         hotspots.record_job(&FinishedJob {
-            queue: &connection.ids.queue(&job.queue),
+            queue: &connection.origin.ids().queue(&job.queue),
             name: &job.name,
             started_at: job.started_at,
             finished_at: job.finished_at.unwrap_or_default(),

@@ -5,6 +5,7 @@ use crate::connection::Connection;
 use crate::edit::data_mark;
 use crate::lifecycle::lifecycle;
 use crate::local::broker_down;
+use crate::origin::Origin;
 use onceover_actions::jobs::refusals;
 use onceover_backend::job_options::long_name;
 use onceover_backend::record::RecordedJob;
@@ -115,7 +116,7 @@ async fn blocker(connection: &Connection, detail: &BackendJob) -> Result<Option<
     let failed = child.map(|BackendJob { job, errors: attempts, .. }| {
         connection.cache().names.register(&job.queue);
         let error = errors(&attempts).into_iter().chain(errors(job.error.as_slice())).next();
-        FailedJob { id: connection.ids.job(&job.queue, &job.id), name: job.name, error }
+        FailedJob { id: connection.origin.ids().job(&job.queue, &job.id), name: job.name, error }
     });
     Ok(Some(describe(&blocker, failed)))
 }
@@ -259,8 +260,8 @@ fn option_list(options: &Value) -> Vec<Named> {
 
 /// Adds the runs that the local broker has recorded.
 pub async fn add_runs(connection: &Connection, detail: &mut BackendJob) -> Result<(), ApiError> {
-    let Some(broker) = &connection.broker else { return Ok(()) };
-    let queue = connection.ids.queue(&detail.job.queue).into_owned();
+    let Origin::Local { broker, .. } = &connection.origin else { return Ok(()) };
+    let queue = connection.origin.ids().queue(&detail.job.queue).into_owned();
     let id = detail.job.id.clone();
     let record = broker
         .view(move |core| core.add_log.scripted_creator(&queue, &id)?.record.clone())

@@ -68,7 +68,7 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
         search.scanned += batch.rows.len() as u64;
         for job in batch.rows {
             cache.names.register(&job.queue);
-            let queue = connection.ids.queue(&job.queue);
+            let queue = connection.origin.ids().queue(&job.queue);
             let facts = cache.job_facts(&job, &queue);
             match filter.decide(&facts) {
                 Some(true) => {
@@ -82,7 +82,7 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
         drop(cache);
         let awaits_rows = filter.is_empty() && search.rows.len() < search.previous_rows.max(from + 1);
         // A short local list is always read to its end, however busy the machine is.
-        let may_stop = connection.broker.is_none() || search.scanned > REMOTE_SORTED_JOBS_MAX as u64;
+        let may_stop = !connection.origin.is_local() || search.scanned > REMOTE_SORTED_JOBS_MAX as u64;
         if may_stop && started.elapsed() >= if awaits_rows || sorts { LIST_TIME_MAX } else { SEARCH_TIME_MAX } {
             search.interrupted_at = (search.rows.len() <= wanted).then(Instant::now);
             break;

@@ -3,6 +3,7 @@
 use crate::compose::if_queue_exists;
 use crate::connection::Connection;
 use crate::local::broker_down;
+use crate::origin::Origin;
 use onceover_backend::scripted::parse_dedup;
 use onceover_backend::trace::AddOptions;
 use onceover_backend::{
@@ -67,7 +68,7 @@ async fn read(connection: &Connection, query: KeyHistoryQuery) -> Result<KeyReco
         jobs.extend(found.filter(has_key).map(|found| (id.clone(), found)));
     }
     if !unsettled.is_empty() {
-        if connection.broker.is_none() && backend.capabilities().supports(Capability::PastAdds) {
+        if !connection.origin.is_local() && backend.capabilities().supports(Capability::PastAdds) {
             update_traces(connection, &mut record, &jobs).await?;
         }
         // A job that has just finished and been removed now has its last event.
@@ -76,7 +77,7 @@ async fn read(connection: &Connection, query: KeyHistoryQuery) -> Result<KeyReco
     for job in record.unsettled_jobs() {
         match jobs.get(&job.id) {
             Some(found) => job.observe(&found.job),
-            None if connection.broker.is_some() && !unsettled.contains(&job.id) => job.assume_unfinished(),
+            None if connection.origin.is_local() && !unsettled.contains(&job.id) => job.assume_unfinished(),
             None => {}
         }
     }
@@ -93,19 +94,22 @@ async fn assemble(
     held: Option<&Key>,
 ) -> Result<KeyRecord, ApiError> {
     let owner = held.and_then(|key| key.owner.as_ref());
-    let (adds, note) = match &connection.broker {
-        Some(broker) => {
+    let mut runs = HashMap::new();
+    let (adds, note) = match &connection.origin {
+        Origin::Local { broker, .. } => {
             let query = query.clone();
             let (entries, note) =
                 broker.view(move |core| local_adds(core.add_log.iter(), &query)).await.map_err(broker_down)?;
+            runs.extend(entries.iter().map(|entry| (entry.seq, entry.runs())));
             (entries.iter().filter_map(|entry| Some((entry.seq, connection.convert(entry)?))).collect(), note)
         }
-        None => cached_adds(connection, query, owner.map(|owner| &*owner.id)),
+        Origin::Remote => cached_adds(connection, query, owner.map(|owner| &*owner.id)),
     };
     let reused = connection.with_reused_job_id(Vec::from_iter(adds.iter().map(|(seq, _)| *seq))).await?;
     let cache = connection.cache();
     let recorded = adds.into_iter().map(|(seq, add): (u64, Add)| RecordedAdd {
         row: cache.add_row(seq, &add, &reused),
+        runs: runs.remove(&seq).unwrap_or_default(),
         payload: add.data.as_ref().and_then(RecordedPayload::json),
         follows: add.client.as_deref() == Some("broker")
             && add.trace.options.as_ref().is_some_and(|options| options.dedup.keep_last),
@@ -113,7 +117,7 @@ async fn assemble(
     });
     let mut record = KeyRecord::new(query.clone(), system, cache.now(), recorded.collect());
     record.note_missing(note);
-    if connection.broker.is_none()
+    if !connection.origin.is_local()
         && (system == System::Bull || !connection.backend.capabilities().supports(Capability::PastAdds))
     {
         record.note_missing(Some("This server keeps no record of adds, so some may be missing.".to_owned()));

@@ -35,7 +35,7 @@ const REFRESH_ROWS_MAX: usize = 30;
 /// Parses a query, and rejects the alerts that a connection cannot detect.
 pub fn parse_query(connection: &Connection, query: &KeysQuery) -> Result<ParsedQuery, ApiError> {
     let parsed = key::parse_query(query)?;
-    let warnings: &[&str] = if connection.ids.0.is_some() { &key_warnings::NAMES } else { &[] };
+    let warnings: &[&str] = if connection.origin.is_local() { &key_warnings::NAMES } else { &[] };
     parsed.filter.check_reported("alert", Field::Alert, &[&REPORTED_ALERTS, warnings].concat())?;
     Ok(parsed)
 }

@@ -31,6 +31,7 @@ mod local;
 mod log;
 mod new_job;
 mod omissions;
+mod origin;
 mod poller;
 mod queues;
 mod refresh_budget;
@@ -39,6 +40,7 @@ mod requeue;
 mod row_source;
 mod run_schedule;
 mod saved;
+mod since;
 mod why;
 
 pub use connection::Connection;

@@ -5,16 +5,16 @@ use crate::cache::{Cache, KeyName, key_name};
 use crate::connection::Connection;
 use crate::key_index::KeyIndex;
 use crate::omissions::Source;
+use crate::origin::Origin;
 use crate::{alerts, history, queues};
 use onceover_backend::scripted::{is_uuid, schedule};
 use onceover_backend::{
-    Backend, Decision, Guarded, JobIdScope, JobState, Key, KeyKind, Owner, Pages, QueueName, QueueSystem, System,
-    WriteAccess,
+    Backend, Decision, Guarded, JobIdScope, JobState, Key, KeyKind, Owner, Pages, QueueName, System, WriteAccess,
 };
 use onceover_broker::observe::scripted::ScriptedAdd;
 use onceover_broker::{BrokerDown, BrokerHandle};
 use onceover_explain::api::view::{ApiError, ApiErrorCode, UndetectedAlert};
-use onceover_explain::rows::names::Ids;
+
 use onceover_monitoring::alerts::monitor::Check;
 use onceover_monitoring::history::hotspots::Hotspots;
 use std::collections::BTreeSet;
@@ -58,8 +58,8 @@ impl LocalReader {
         backend.set_write_access(WriteAccess::Always);
         let mut connection = Connection::new(String::new(), backend);
         connection.cache().record_response(broker.now().0);
-        (connection.ids, connection.broker) = (Ids(Some(QueueSystem::BullMq { database })), Some(broker));
-        connection.cache().names.ids = connection.ids;
+        connection.origin = Origin::Local { broker, database };
+        connection.cache().names.ids = connection.origin.ids();
         connection.cache().index = Some(KeyIndex::default());
         LocalReader { connection: Arc::new(connection), scan: None, needs_scan: true }
     }

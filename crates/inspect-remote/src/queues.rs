@@ -111,7 +111,8 @@ pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result
     // A server need not list a queue that has a schedule but no jobs yet.
     schedules.iter().for_each(|schedule| cache.names.register(&schedule.queue));
     let all = schedules.len() as u64;
-    let mut rows: Vec<ScheduleRow> = schedules.iter().map(|schedule| schedule_row(connection.ids, schedule)).collect();
+    let mut rows: Vec<ScheduleRow> =
+        schedules.iter().map(|schedule| schedule_row(connection.origin.ids(), schedule)).collect();
     rows.retain(|row| [&row.name, &row.job_name, &row.queue].iter().any(|text| word.is_in(text.as_bytes())));
     match query.sort {
         SchedulesSort::Name => rows.sort_by(|a, b| a.name.cmp(&b.name)),

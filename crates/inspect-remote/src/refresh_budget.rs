@@ -59,7 +59,7 @@ impl Connection {
     /// Answers a query. A refresh first waits until the budget has room.
     pub(crate) async fn query_within_budget(&self, query: QueueQuery) -> Result<Reply, ApiError> {
         // The first two are answered from memory, and show the state of the connection.
-        if matches!(query, QueueQuery::Overview | QueueQuery::Alerts) || self.broker.is_some() {
+        if matches!(query, QueueQuery::Overview | QueueQuery::Alerts) || self.origin.is_local() {
             return self.query_queues(query).await;
         }
         let hash = BuildHasherDefault::<DefaultHasher>::default().hash_one(serde_json::json!(query).to_string());

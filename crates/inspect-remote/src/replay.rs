@@ -136,7 +136,7 @@ async fn source_of_job(connection: &Connection, id: &str) -> Result<ReplaySource
     match read(connection, id).await {
         Err(error) if error.code == ApiErrorCode::NotFound => {
             let removed = connection.replays.removed.lock().clone();
-            let copy = removed.filter(|copy| connection.ids.job(&copy.job.queue, &copy.job.id) == id);
+            let copy = removed.filter(|copy| connection.origin.ids().job(&copy.job.queue, &copy.job.id) == id);
             copy.map(|copy| ReplaySource::Copy(Box::new(copy))).ok_or(error)
         }
         detail => Ok(ReplaySource::Job(Box::new(detail?.job))),
@@ -151,7 +151,7 @@ async fn describe_prediction(
     let prediction = &plan.prediction;
     let decision = prediction.decision;
     let mut view = ReplayPrediction {
-        original: Box::new(editable(connection.ids.queue(plan.source.queue()).into_owned(), &plan.original)),
+        original: Box::new(editable(connection.origin.ids().queue(plan.source.queue()).into_owned(), &plan.original)),
         why: predicted_sentences(prediction),
         headline: predicted_headline(prediction).to_owned(),
         reason: predicted_reason(prediction),
@@ -165,7 +165,7 @@ async fn describe_prediction(
     view.is_safe_to_unblock = held.is_safe_to_free();
     if held.kind == KeyKind::Key {
         view.blocking_key = Some(BlockingKey {
-            queue: connection.ids.queue(&held.queue).into_owned(),
+            queue: connection.origin.ids().queue(&held.queue).into_owned(),
             key: held.key.clone(),
             replaceable: held.owner.as_ref().filter(|_| prediction.can_replace).map(|owner| owner.id.clone()),
         });
@@ -179,7 +179,7 @@ async fn describe_prediction(
         let Ok(copied) = connection.backend.copy_job(job).await else { return (view, None) };
         copy = Some(copied);
     }
-    view.blocking_job = Some(connection.ids.job(&held.queue, &held.key));
+    view.blocking_job = Some(connection.origin.ids().job(&held.queue, &held.key));
     (view, copy)
 }
 
@@ -223,7 +223,7 @@ pub async fn apply(
     };
     connection.replays.removed.lock().take_if(|copy| report.is_created && copy.job.id == report.result.job);
     let ending = Some(Ending::of_add(&report.result.job, report.is_created));
-    let job_id = Some(connection.ids.job(&queue, &report.result.job));
+    let job_id = Some(connection.origin.ids().job(&queue, &report.result.job));
     let result =
         if report.is_created { done(report.message) } else { refused(RefusalCode::NotPossible, report.message) };
     Ok(ActionResult { job_id, ending, ..result })

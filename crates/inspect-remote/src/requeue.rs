@@ -32,7 +32,7 @@ pub async fn preview(connection: &Connection, selection: JobSelection) -> Result
 }
 
 pub async fn apply(connection: &Connection, plan: Option<&str>, id: String) -> Outcome {
-    if connection.broker.is_some()
+    if connection.origin.is_local()
         && let Some(reason) = refusal(&read_with_runs(connection, &id).await?)
     {
         return Ok(refused(RefusalCode::NotPossible, reason));

@@ -37,7 +37,7 @@ impl RowSource for Connection {
     }
 
     fn job_id(&self, queue: &QueueName, id: &str) -> String {
-        self.ids.job(queue, id)
+        self.origin.ids().job(queue, id)
     }
 
     fn job_label(&self, id: &str) -> String {
@@ -46,7 +46,7 @@ impl RowSource for Connection {
 
     fn key_ref(&self, key: &Key) -> KeyRef {
         KeyRef {
-            queue: self.ids.queue(&key.queue).into_owned(),
+            queue: self.origin.ids().queue(&key.queue).into_owned(),
             key: key.key.clone(),
             owner_id: key.owner.as_ref().map_or_else(String::new, |owner| self.job_id(&key.queue, &owner.id)),
             generation: generation(key),
@@ -92,7 +92,7 @@ impl RowSource for Connection {
         while let Some(batch) = pages.next().await? {
             let cache = self.cache();
             for job in batch.rows {
-                let queue = self.ids.queue(&job.queue);
+                let queue = self.origin.ids().queue(&job.queue);
                 let facts = cache.job_facts(&job, &queue);
                 match filter.decide(&facts) {
                     Some(true) => {
@@ -197,7 +197,7 @@ pub async fn refresh_queue(connection: &Connection, queue: &QueueName) {
 fn cached_job(connection: &Connection, name: &str) -> Option<Job> {
     let searches = connection.searches.lock();
     let mut rows = searches.iter().flat_map(|search| &search.rows);
-    rows.find(|job| connection.ids.job(&job.queue, &job.id) == name).cloned()
+    rows.find(|job| connection.origin.ids().job(&job.queue, &job.id) == name).cloned()
 }
 
 /// Returns the keys whose cached state is wrong or in doubt after a release, without their owners so that those are read again.

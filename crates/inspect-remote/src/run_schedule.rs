@@ -46,7 +46,7 @@ pub async fn apply(connection: &Connection, plan_id: Option<&str>, schedule: Sch
         Err(error) => return failed_change(error),
     };
     refresh_queue(connection, &queue).await;
-    let job_id = Some(connection.ids.job(&queue, &report.result.job));
+    let job_id = Some(connection.origin.ids().job(&queue, &report.result.job));
     let ending = Some(Ending::of_add(&report.result.job, report.is_created));
     Ok(ActionResult { job_id, ending, ..done(report.message) })
 }

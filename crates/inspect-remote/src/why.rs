@@ -22,7 +22,7 @@ pub async fn search(connection: &Connection, queue: Option<&str>, text: &str) ->
     for why in &mut found.answers {
         let queue = QueueName { prefix: why.prefix.take(), name: why.queue.clone() };
         cache.names.register(&queue);
-        why.queue = connection.ids.queue(&queue).into_owned();
+        why.queue = connection.origin.ids().queue(&queue).into_owned();
     }
     Ok(found)
 }

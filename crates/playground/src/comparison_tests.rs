@@ -50,6 +50,12 @@ fn tables() -> String {
         flag_row("`extend`", |rules| rules.extend.is_some(), "Yes", NO_OPTION),
         flag_row("`replace`", |rules| rules.replace.is_some(), "Yes", NO_OPTION),
         flag_row("`keepLastIfActive`", |rules| rules.has_keep_last, "Yes", NO_OPTION),
+        flag_row(
+            "`reschedule` (restarts the delay of the existing job)",
+            |rules| rules.has_reschedule,
+            "Yes",
+            NO_OPTION,
+        ),
         flag_row("`hash` (key from the payload)", |rules| rules.has_hash, "Yes", NO_OPTION),
         header("Keys", "Event"),
         flag_row(

@@ -70,9 +70,16 @@ pub fn run_list(added: &[u32], runs: &[u32], payloads: &Payloads) -> String {
     if added.iter().all(|v| *v == runs[0]) {
         return ran;
     }
-    let mut names: Vec<String> = runs.iter().map(|v| payloads.plain_name(*v)).collect();
+    let mut names = Vec::new();
+    for same in runs.chunk_by(|first, second| first == second) {
+        let name = payloads.plain_name(same[0]);
+        match same.len() {
+            1 | 2 => names.extend(std::iter::repeat_n(name, same.len())),
+            times => names.push(format!("{name} ×{times}")),
+        }
+    }
     if names.len() > LISTED_RUNS_MAX {
-        names.splice(1..runs.len() - 1, ["…".to_owned()]);
+        names.splice(1..names.len() - 1, ["…".to_owned()]);
     }
     format!("{ran}: {}", names.join(", "))
 }

@@ -91,6 +91,10 @@ fn apply(session: &mut Session, act: PlaygroundAction, now: Instant) -> Result<(
             session.step();
             Ok(())
         }
+        PlaygroundAction::StepBack => {
+            session.step_back(now);
+            Ok(())
+        }
         PlaygroundAction::Reset => {
             session.reset(now);
             Ok(())

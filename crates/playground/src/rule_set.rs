@@ -46,6 +46,7 @@ impl RuleSetExt for RuleSet {
         match strategy {
             LaneStrategy::Extend | LaneStrategy::ExtendReplace if table.extend.is_none() => Some("extend"),
             LaneStrategy::Replace | LaneStrategy::ExtendReplace if table.replace.is_none() => Some("replace"),
+            LaneStrategy::Reschedule if !table.has_reschedule => Some("reschedule"),
             LaneStrategy::Hash if !table.has_hash => Some("hash"),
             LaneStrategy::KeepLast | LaneStrategy::KeepLastReplace if !table.has_keep_last => Some("keepLastIfActive"),
             _ => None,

@@ -63,7 +63,7 @@ fn missing_option_is_rejected_by_name() {
         assert_eq!(error, format!("lanes[1].strategy: {expected}. Choose another strategy or rule set"));
         assert!(rules.view().strategies.iter().all(|option| option.strategy != strategy));
     }
-    assert_eq!(RuleSet::ALL.map(|rules| rules.view().strategies.len()), [9, 8, 6, 4]);
+    assert_eq!(RuleSet::ALL.map(|rules| rules.view().strategies.len()), [9, 9, 6, 4]);
 }
 
 /// The explanations in `scenarios` describe these results, so change both together.

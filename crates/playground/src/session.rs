@@ -142,6 +142,25 @@ impl Session {
         }
     }
 
+    /// Returns to the previous event by repeating the script. A manual run cannot be repeated, so it stays as it is.
+    pub fn step_back(&mut self, at: Instant) {
+        if !self.scenario.is_scripted() || self.has_manual_actions {
+            return;
+        }
+        let limit = if self.clock == PlayClock::Done { i64::MAX } else { self.now };
+        let mut steps = 0;
+        self.reset(at);
+        self.step();
+        while self.clock != PlayClock::Done && self.now < limit {
+            steps += 1;
+            self.step();
+        }
+        self.reset(at);
+        for _ in 0..steps {
+            self.step();
+        }
+    }
+
     /// Advances to the end of the script, if there is one.
     pub fn skip_to_end(&mut self) {
         if let Some(end) = self.end() {

@@ -236,6 +236,15 @@ impl Timeline {
         });
     }
 
+    /// Appends a sentence to the explanation of the add that was just recorded.
+    pub fn explain_last_add(&mut self, sentence: &str) {
+        let Some(add) = self.adds.last_mut() else { return };
+        let line = self.lines.iter_mut().rfind(|line| line.chip.is_some()).map(|line| &mut line.text);
+        for text in [&mut add.why, &mut add.reason].into_iter().chain(line) {
+            *text = format!("{text} {sentence}");
+        }
+    }
+
     fn register_identifier(&mut self, record: &AddRecord) {
         let identifier = match (&record.add.dedup_key, &record.add.custom_id) {
             (Some(key), _) => Identifier::Key { queue: record.add.spec.queue.clone(), key: key.clone() },

@@ -1,13 +1,13 @@
-<!-- @component The steps that led to an add's decision, its origin, and its effect on the key. -->
+<!-- @component An add's origin, options and response, and its effect on the key. -->
 <script lang="ts">
   import type { AddDetail } from '../bindings/AddDetail';
   import type { KeySnapshot } from '../bindings/KeySnapshot';
   import Ident from '../components/Ident.svelte';
   import QueueName from '../components/QueueName.svelte';
   import Sentence from '../components/Sentence.svelte';
-  import { supports } from '../lib/capabilities';
+  import { isBullMq } from '../lib/queueId';
   import { brokerNow } from '../lib/clock.svelte';
-  import { clock, span, visible } from '../lib/format';
+  import { clock, count, span, visible } from '../lib/format';
   import { hrefTo } from '../lib/links';
 
   import { joinKey } from '../lib/route.svelte';
@@ -18,7 +18,7 @@
   let { add }: { add: AddDetail } = $props();
 
   const row = $derived(add.row);
-  const hasLog = $derived(supports('addLog'));
+
   const notes = $derived(row.facts.filter((fact) => !fact.warn && !fact.kind));
   const changedKey = $derived(add.keyBefore !== null && JSON.stringify(add.keyBefore) !== JSON.stringify(add.keyAfter));
 </script>
@@ -39,11 +39,6 @@
   </dd>
 {/snippet}
 
-{#if add.steps.length > 0}
-  <ol class="vstack" data-testid="adds.steps">
-    {#each add.steps as step, at (at)}<li><Sentence text={step} /></li>{/each}
-  </ol>
-{/if}
 <dl class="facts-list">
   {#if row.queue}
     <dt>Queue</dt>
@@ -68,14 +63,18 @@
     <dt>Client</dt>
     <dd>{visible(row.client)}</dd>
   {/if}
-  {#if hasLog}
-    <dt>Add number</dt>
-    <dd>#{row.seq}</dd>
-  {/if}
-  {#if !hasLog && add.asked.length > 0}
+  {#if add.asked.length > 0}
     <dt>Options</dt>
     <dd data-testid="adds.asked">
       {#each add.asked as { name, value } (name)}<div><code>{visible(`${name}: ${value}`)}</code></div>{/each}
+    </dd>
+  {/if}
+  {#if add.answered}
+    <dt>Response</dt>
+    <dd data-testid="adds.answered">
+      <code>{visible(add.answered)}</code>
+      {#if !isBullMq(row.queue)}<div class="t2">Sent after {count(row.tookUs)}µs</div>
+      {:else if row.jobId}<div class="t2">A job ID, whether or not the add created that job</div>{/if}
     </dd>
   {/if}
   {#if row.replayOf !== null}
@@ -87,30 +86,3 @@
     <dd data-testid="adds.note"><Sentence text={note.text} /></dd>
   {/each}
 </dl>
-
-<style>
-  ol {
-    margin-bottom: 14px;
-    padding-bottom: 14px;
-    border-bottom: 1px solid var(--line);
-    list-style: none;
-    counter-reset: step;
-  }
-  li {
-    display: flex;
-    gap: 10px;
-    overflow-wrap: anywhere;
-    counter-increment: step;
-  }
-  li::before {
-    content: counter(step);
-    flex: none;
-    width: 20px;
-    height: 20px;
-    border-radius: 50%;
-    background: var(--hover);
-    color: var(--text2);
-    font-size: 11px;
-    text-align: center;
-  }
-</style>

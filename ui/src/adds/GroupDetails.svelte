@@ -5,7 +5,7 @@
   import type { AddsPage } from '../bindings/AddsPage';
   import AddList from '../components/AddList.svelte';
   import Drawer from '../components/Drawer.svelte';
-  import DrawerAnswer from '../components/DrawerAnswer.svelte';
+  import Outcome from '../story/Outcome.svelte';
   import Ident from '../components/Ident.svelte';
   import { capitalized, plural, duration } from '../lib/format';
   import { queueText } from '../lib/libraries.svelte';
@@ -48,7 +48,7 @@
   {#snippet title()}Grouped adds{/snippet}
   {#if newest}
     {@const oldest = rows.at(-1) ?? newest}
-    <DrawerAnswer tone={toneOf(newest)} icon={CHIPS[newest.chip].icon} title={capitalized(CHIPS[newest.chip].text)}>
+    <Outcome tone={toneOf(newest)} icon={CHIPS[newest.chip].icon} title={capitalized(CHIPS[newest.chip].text)}>
       <p>
         <b class="num" data-testid="adds.group.count">{plural(total, 'add')}</b> to
         <code>{queueText(newest.queue)}</code>
@@ -57,7 +57,7 @@
           ? ` within ${duration(newest.at - oldest.at)}`
           : ''}.
       </p>
-    </DrawerAnswer>
+    </Outcome>
     <button
       class="btn primary"
       type="button"

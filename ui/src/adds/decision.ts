@@ -22,7 +22,7 @@ export const hasFailed = (row: AddRow): boolean => row.end?.state === 'failed';
 
 /** Returns a row's sentence, followed by how its job ended. A failure gets a line of its own instead. */
 export function sentenceOf(row: AddRow): string {
-  return row.end && !hasFailed(row) ? `${row.short} ${row.end.label}.` : row.short;
+  return row.end && !hasFailed(row) ? `${row.short.replace(/\.?$/, '.')} ${row.end.label}.` : row.short;
 }
 
 export function toneOf(row: AddRow): Tone {
@@ -31,9 +31,12 @@ export function toneOf(row: AddRow): Tone {
   return row.chip === 'created' && row.warn ? 'warn' : (CHIPS[row.chip].color as Tone);
 }
 
-/** Returns the explanation of a decision without the decision's name, which the drawer's headline already shows. */
-export function explanation({ chip, reason }: AddRow): string {
-  return chip === 'returned' || chip === 'extended' ? `No job was created. ${reason}` : reason;
+/** Returns the heading of an add's drawer. */
+export function outcomeOf(row: AddRow): string {
+  const decision = capitalized(CHIPS[row.chip].text);
+  if (hasFailed(row)) return `${decision}, but the job failed`;
+  if (row.facts.some((fact) => fact.kind === 'payloadDiscarded')) return `${decision}, payload discarded`;
+  return row.chip === 'returned' || row.chip === 'extended' ? `${decision}, no job created` : decision;
 }
 
 /** Returns what an add lost or risks, or an empty string. */

@@ -12,7 +12,7 @@ export type AddDetail = { revision: number, now: number, row: AddRow,
  */
 asked: Array<Named>, 
 /**
- * The steps that led to the decision.
+ * The explanation of the decision, for clients that list it as steps.
  */
 steps: Array<string>, 
 /**

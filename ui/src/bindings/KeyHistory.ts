@@ -2,9 +2,10 @@
 import type { HistoryAdd } from "./HistoryAdd";
 import type { LaneJob } from "./LaneJob";
 import type { LaneKey } from "./LaneKey";
+import type { StoryEvent } from "./StoryEvent";
 
 /**
- * What really happened to a key or job ID, in the form of a lane.
+ * What really happened to a key or job ID, as a list of events and in the form of a lane.
  */
 export type KeyHistory = { now: number, 
 /**
@@ -27,6 +28,14 @@ result: string,
  * Such as `5 adds, 2 jobs`.
  */
 counts: string, 
+/**
+ * Such as `10 adds, 1 run, 9 discarded`.
+ */
+summary: string, 
+/**
+ * Oldest first.
+ */
+events: Array<StoryEvent>, 
 /**
  * What is unknown or left out.
  */

@@ -11,7 +11,7 @@ since: number | null, } | { "do": "load", scenario: Scenario, } | { "do": "show"
 /**
  * JSON, at most 1 MiB.
  */
-text: string, } | { "do": "run" } | { "do": "pause" } | { "do": "step" } | { "do": "reset" } | { "do": "speed", 
+text: string, } | { "do": "run" } | { "do": "pause" } | { "do": "step" } | { "do": "stepBack" } | { "do": "reset" } | { "do": "speed", 
 /**
  * 1, 2 or 5.
  */

@@ -2,7 +2,7 @@
 <script lang="ts">
   import type { ClientProcess } from '../bindings/ClientProcess';
   import Drawer from '../components/Drawer.svelte';
-  import DrawerAnswer from '../components/DrawerAnswer.svelte';
+  import Outcome from '../story/Outcome.svelte';
   import Icon from '../components/Icon.svelte';
   import Ident from '../components/Ident.svelte';
   import Moment from '../components/Moment.svelte';
@@ -22,13 +22,13 @@
   {#if !process}
     <p class="note t2" role="status">This client has disconnected.</p>
   {:else}
-    <DrawerAnswer tone="gray" icon="clients" title={visible(process.label)}>
+    <Outcome tone="gray" icon="clients" title={visible(process.label)}>
       <div>
         <button class="btn" type="button" onclick={() => go('adds', { q: term('client', process.label) })}>
           <Icon name="adds" size={16} />View adds
         </button>
       </div>
-    </DrawerAnswer>
+    </Outcome>
     <dl class="facts-list">
       <dt>Role</dt>
       <dd>{process.roles.join(', ') || 'none yet'}</dd>

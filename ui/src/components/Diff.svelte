@@ -45,7 +45,7 @@
 <style>
   .diff {
     position: relative;
-    max-height: 320px;
+    max-height: 174px;
     padding: 6px 0;
     overflow: auto;
   }

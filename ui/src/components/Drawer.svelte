@@ -110,7 +110,7 @@
     flex: none;
     align-items: center;
     gap: var(--s2);
-    min-height: 48px;
+    min-height: 44px;
     padding: 0 var(--s3) 0 var(--s4);
   }
   .title {
@@ -133,8 +133,19 @@
   .content :global(hr) {
     margin: var(--s4) calc(-1 * var(--s4));
   }
-  .content :global(.tabs) {
-    margin: var(--s3) calc(-1 * var(--s4)) var(--s4);
+  .content :global(.story-section) {
+    margin: var(--s3) calc(-1 * var(--s4)) 0;
+    padding: 10px var(--s4) 0;
+    border-top: 1px solid var(--line);
+  }
+  .content :global(.story-head) {
+    display: flex;
+    align-items: baseline;
+    gap: var(--s2);
+    margin-bottom: var(--s1);
+  }
+  .content :global(.story-head h3) {
+    margin: 0;
   }
   .content :global(.notice) {
     margin-bottom: var(--s3);

@@ -10,28 +10,30 @@
     attemptsMax?: number | null;
     /** Shows the stack trace from the start. */
     expanded?: boolean;
+    /** Shows only the message. */
+    isBrief?: boolean;
   }
-  let { error, attemptsMax = null, expanded = false }: Props = $props();
+  let { error, attemptsMax = null, expanded = false, isBrief = false }: Props = $props();
 
   /** Returns where the file name and line number start in a stack frame, or -1. A long frame is cut before them. */
   const locationIn = (frame: string) => frame.search(/[/\\][^/\\]+(:\d+\)?|, line \d+[^/\\]*)$/);
 </script>
 
-<div class="card card-row">
-  <div class="hstack sub">
-    <span class="grow num">
-      {#if error.attempt === 0}Error before the first attempt{:else}
-        Error on attempt {error.attempt}{attemptsMax !== null && error.attempt <= attemptsMax
-          ? ` of ${attemptsMax}`
-          : ''}
-      {/if}
-      {#if error.at !== null}· <Moment at={error.at} log />{/if}
-    </span>
-    <CopyButton text={error.stack ? `${error.message}\n${error.stack}` : error.message} what="the error" />
-  </div>
+<div class="card card-row" class:brief={isBrief}>
+  {#if !isBrief}<div class="hstack sub">
+      <span class="grow num">
+        {#if error.attempt === 0}Error before the first attempt{:else}
+          Error on attempt {error.attempt}{attemptsMax !== null && error.attempt <= attemptsMax
+            ? ` of ${attemptsMax}`
+            : ''}
+        {/if}
+        {#if error.at !== null}· <Moment at={error.at} log />{/if}
+      </span>
+      <CopyButton text={error.stack ? `${error.message}\n${error.stack}` : error.message} what="the error" />
+    </div>{/if}
   <!-- svelte-ignore a11y_no_noninteractive_tabindex (it scrolls, so the keyboard must reach it) -->
   <pre class="bad" tabindex="0" data-testid="jobs.failure">{visibleLines(error.message)}</pre>
-  {#if error.stack}
+  {#if error.stack && !isBrief}
     <details open={expanded}>
       <summary class="sub">Stack trace</summary>
       <!-- svelte-ignore a11y_no_noninteractive_tabindex (as above) -->
@@ -49,6 +51,12 @@
 <style>
   .card {
     padding-top: var(--s1);
+  }
+  .brief {
+    padding-block: 6px;
+  }
+  .brief pre {
+    max-height: 57px;
   }
   .hstack {
     margin-right: -8px;

@@ -1,25 +1,29 @@
-<!-- @component The drawer of a job. It opens on the job's state, its last error and its payload. -->
+<!-- @component The drawer of a job. It opens on the job's state, its last error, its history and its payload. -->
 <script lang="ts">
-  import { Tabs } from 'bits-ui';
+  import { untrack } from 'svelte';
   import type { JobDetail } from '../bindings/JobDetail';
   import type { JobPart } from '../bindings/JobPart';
   import type { JobRow } from '../bindings/JobRow';
   import CopyButton from '../components/CopyButton.svelte';
   import Drawer from '../components/Drawer.svelte';
   import DrawerActions from '../components/DrawerActions.svelte';
-  import DrawerAnswer from '../components/DrawerAnswer.svelte';
   import Ident from '../components/Ident.svelte';
-  import Moment from '../components/Moment.svelte';
   import Payload from '../components/Payload.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
-  import { capitalized, visible } from '../lib/format';
+  import { visible } from '../lib/format';
   import { hrefTo, jobLinks } from '../lib/links';
   import { ask, followPulse, live } from '../lib/live.svelte';
-  import { plainId, route, setParams } from '../lib/route.svelte';
+  import { plainId, route } from '../lib/route.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
 
+  import Brief from '../story/Brief.svelte';
+  import Fold from '../story/Fold.svelte';
+  import { isUnfolded, setUnfolded } from '../story/folds';
+  import History from '../story/History.svelte';
+  import Outcome from '../story/Outcome.svelte';
+  import { historyOf } from './jobHistory';
   import ErrorCard from './ErrorCard.svelte';
   import FlowTree from './FlowTree.svelte';
   import { JOB_ACTIONS, editing, jobName } from './jobActions.svelte';
@@ -40,16 +44,17 @@
   };
 
   const job = $derived(detail.value);
-  /** The values are those of the `tab` parameter. Any other value, such as `Data`, opens the overview. */
-  const tabs = $derived([
-    { value: 'Overview', label: 'Overview', count: 0 },
-    ...(job?.inFlow ? [{ value: 'Flow', label: 'Flow', count: 0 }] : []),
-    ...(job && job.errors.length > 1 ? [{ value: 'Result', label: 'Errors', count: job.errors.length }] : []),
-    { value: 'Timeline', label: 'Timeline', count: 0 },
-    { value: 'Logs', label: 'Logs', count: job?.logs.length ?? 0 },
-    { value: 'Raw', label: 'Raw', count: 0 },
-  ]);
-  const tab = $derived(tabs.find(({ value }) => value === route.place.params.tab)?.value ?? 'Overview');
+  /** The section that each value of the URL's `tab` parameter opens. */
+  const SECTIONS: Record<string, string> = {
+    Flow: 'jobs.flowTree',
+    Result: 'jobs.errors',
+    Logs: 'jobs.logLines',
+    Raw: 'jobs.rawData',
+  };
+  $effect(() => {
+    const section = SECTIONS[route.place.params.tab ?? ''];
+    if (section) untrack(() => setUnfolded(section, true));
+  });
   const shownId = $derived(plainId(job?.row.id ?? id));
   const name = $derived(['default', '__default__'].includes(job?.row.name ?? '') ? '' : visible(job?.row.name ?? ''));
   const blocker = $derived(job?.blocker);
@@ -91,47 +96,6 @@
   {/if}
 {/snippet}
 
-{#snippet overview(job: JobDetail)}
-  {@const hasCompleted = job.row.state === 'completed'}
-  {#if job.errors[0] && !hasCompleted}<ErrorCard
-      error={job.errors[0]}
-      attemptsMax={job.row.attemptsMax}
-      expanded
-    />{/if}
-  {@render large('errors', 'Errors', 'the errors')}
-  <h3>Payload</h3>
-  {#if isEditing}
-    <JobEditor {job} ondone={() => (editing.id = null)} />
-  {:else}
-    <Payload text={job.data} what="the payload" testid="jobs.data" file="job-data.json" whole={whole('data')} />
-  {/if}
-  {#if job.result}
-    <h3>Result</h3>
-    <Payload text={job.result} what="the result" testid="jobs.result" file="job-result.json" whole={whole('result')} />
-  {/if}
-  <JobFacts {job} />
-  {#if job.errors[0] && hasCompleted}<h3>Earlier error</h3>
-    <ErrorCard error={job.errors[0]} />{/if}
-  {@render large('options', 'Options', 'the options')}
-  {@render large('progress', 'Progress', 'the progress')}
-{/snippet}
-
-{#snippet timeline(job: JobDetail)}
-  <ol class="timeline vstack" data-testid="jobs.timeline">
-    {#each job.timeline as entry, at (at)}
-      <li>
-        <div class="hstack">
-          <b>{capitalized(entry.label)}</b>
-          {#if entry.addSeq !== null}<a href={hrefTo('adds', { open: String(entry.addSeq) })}>by add #{entry.addSeq}</a
-            >{/if}
-          <span class="sub push"><Moment at={entry.at} log /></span>
-        </div>
-        {#if entry.text}<p class="t2"><Sentence text={entry.text} /></p>{/if}
-      </li>
-    {/each}
-  </ol>
-{/snippet}
-
 <Drawer label="Job {visible(shownId)}" testid="jobs" gone={detail.gone} {onclose}>
   {#snippet title()}
     <div class="pair">
@@ -147,79 +111,96 @@
   {/snippet}
 
   {#if detail.gone}
-    <p class="callout tone-gray notice" role="status" data-testid="jobs.gone">
-      {job ? 'This job no longer exists. Its last known state is shown below.' : 'No job has this ID.'}
-    </p>
+    <Outcome tone="gray" icon="trash" title={job ? 'Removed' : 'Not found'} testid="jobs.gone">
+      <p role="status">
+        {job ? 'This job no longer exists. Its last known data is shown below.' : 'No job has this ID.'}
+      </p>
+    </Outcome>
   {:else if detail.error}
     <p class="callout tone-danger notice" role="alert">{detail.error}</p>
   {/if}
   {#if job}
     {@const row = job.row}
-    <div class:past={detail.gone || !live.connected}>
-      <DrawerAnswer
-        tone={blocker ? 'danger' : toneOfJob(row)}
-        icon={stateWord(row).icon}
-        title={blocker?.title ?? stateWord(row).text}
-        testid="jobs.answer"
-      >
-        <p class="num">
-          {#if blocker}<Sentence text={blocker.text} links={jobLinks(blocker.id, blocker.name)} />{:else}{summarize(
-              row,
-            )}{/if}
-        </p>
-        {#if blocker?.error}<ErrorCard error={blocker.error} />{/if}
-        {#if job.note}<p class="warn" data-testid="jobs.job.note"><Sentence text={job.note} /></p>{/if}
-      </DrawerAnswer>
+    {@const error = blocker?.error ?? (row.state === 'completed' || row.state === 'active' ? undefined : job.errors[0])}
+    <div class:past={!live.connected}>
       {#if !detail.gone}
+        <Outcome
+          tone={blocker ? 'danger' : toneOfJob(row)}
+          icon={stateWord(row).icon}
+          title={blocker?.title ?? stateWord(row).text}
+          testid="jobs.answer"
+        >
+          <Brief
+            parts={{ 'jobs.reason': blocker?.text ?? summarize(row) }}
+            fold="jobs.moreReason"
+            links={jobLinks(blocker?.id, blocker?.name)}
+          />
+          {#if error}<ErrorCard {error} attemptsMax={blocker ? null : row.attemptsMax} />{/if}
+          {#if row.progress}<p class="t2 num">Progress: {visible(row.progress)}</p>{/if}
+          {#if job.note}<p class="warn" data-testid="jobs.job.note"><Sentence text={job.note} /></p>{/if}
+        </Outcome>
         <DrawerActions
           testid="jobs"
           actions={[RETRY_CHILD, ...JOB_ACTIONS]}
           prefer={isEditing ? [] : ['retryChild', 'retry', 'promote', 'return', 'edit', 'replay', 'replayFlow']}
           {row}
           can={job.can}
+          isHighlighted={row.state !== 'active' || !!(row.disconnectedAt ?? row.holder?.goneSince)}
         />
       {/if}
       {#key row.id}
-        <Tabs.Root value={tab} onValueChange={(next) => setParams({ tab: next === 'Overview' ? '' : next })}>
-          <Tabs.List class="tabs {tabs.length > 4 ? 'tight' : ''}" aria-label="Job details">
-            {#each tabs as { value, label, count } (value)}
-              <Tabs.Trigger {value} class="tab" data-testid="jobs.tab.{value.toLowerCase()}">
-                {label}
-                {#if count > 0}<span class="count num">{count}</span>{/if}
-              </Tabs.Trigger>
-            {/each}
-          </Tabs.List>
-          {#each tabs as { value } (value)}
-            <Tabs.Content {value}>
-              {#if value === 'Overview'}{@render overview(job)}
-              {:else if value !== tab}<!-- Only the overview stays rendered, which keeps an unsaved edit. -->
-              {:else if value === 'Flow'}<FlowTree {id} />
-              {:else if value === 'Result'}
-                <div class="vstack">
-                  {#each job.errors as error (error.attempt)}<ErrorCard
-                      {error}
-                      attemptsMax={row.attemptsMax}
-                      expanded
-                    />{/each}
-                </div>
-              {:else if value === 'Timeline'}{@render timeline(job)}
-              {:else if value === 'Logs'}
-                <JobLogs logs={job.logs} />
-                {@render large('logs', 'Full log', 'the log')}
-              {:else}
-                <div class="raw">
-                  <Payload
-                    text={job.raw}
-                    what="the job record"
-                    testid="jobs.raw"
-                    file="job.json"
-                    whole={whole('record')}
-                  />
-                </div>
-              {/if}
-            </Tabs.Content>
-          {/each}
-        </Tabs.Root>
+        {#if !detail.gone && !isEditing}
+          <History {...historyOf(job)} now={job.now} hrefOf={(seq) => hrefTo('adds', { open: String(seq) })} />
+        {/if}
+        <section class="story-section">
+          <div class="story-head"><h3>Payload</h3></div>
+          {#if isEditing}
+            <JobEditor {job} ondone={() => (editing.id = null)} />
+          {:else}
+            <Payload text={job.data} what="the payload" testid="jobs.data" file="job-data.json" whole={whole('data')} />
+          {/if}
+          {#if job.result}
+            <h3>Result</h3>
+            <Payload
+              text={job.result}
+              what="the result"
+              testid="jobs.result"
+              file="job-result.json"
+              whole={whole('result')}
+            />
+          {/if}
+          {@render large('errors', 'Errors', 'the errors')}
+          {@render large('options', 'Options', 'the options')}
+          {@render large('progress', 'Progress', 'the progress')}
+        </section>
+        {#if job.inFlow}
+          <Fold testid="jobs.flowTree" label="Flow"
+            >{#if isUnfolded('jobs.flowTree')}<FlowTree {id} />{/if}</Fold
+          >
+        {/if}
+        {#if job.errors.some((other) => other !== error)}
+          <Fold testid="jobs.errors" label="Errors ({job.errors.length})">
+            <div class="vstack">
+              {#each isUnfolded('jobs.errors') ? job.errors : [] as other (other.attempt)}
+                <ErrorCard error={other} attemptsMax={row.attemptsMax} expanded />
+              {/each}
+            </div>
+          </Fold>
+        {/if}
+        <Fold testid="jobs.logLines" label="Logs ({job.logs.length})">
+          <JobLogs logs={job.logs} />
+          {@render large('logs', 'Full log', 'the log')}
+        </Fold>
+        <Fold testid="jobs.details" label={row.key ? 'Options, key and times' : 'Options and times'}
+          ><JobFacts {job} /></Fold
+        >
+        <Fold testid="jobs.rawData" label="Raw data">
+          {#if isUnfolded('jobs.rawData')}
+            <div class="raw">
+              <Payload text={job.raw} what="the job record" testid="jobs.raw" file="job.json" whole={whole('record')} />
+            </div>
+          {/if}
+        </Fold>
       {/key}
     </div>
   {/if}
@@ -242,17 +223,5 @@
   }
   .raw :global(pre[data-testid]) {
     max-height: none;
-  }
-  .timeline {
-    padding-left: var(--s3);
-    border-left: 2px solid var(--line2);
-    list-style: none;
-    overflow-wrap: anywhere;
-  }
-  .timeline p {
-    white-space: pre-wrap;
-  }
-  .timeline .sub {
-    flex: none;
   }
 </style>

@@ -1,4 +1,4 @@
-<!-- @component The facts about a job: its worker, lifecycle, times, options, related jobs and key. -->
+<!-- @component The facts about a job: its worker, times, options, related jobs and key. -->
 <script lang="ts">
   import type { JobDetail } from '../bindings/JobDetail';
   import type { Relative } from '../bindings/Relative';
@@ -14,7 +14,6 @@
   import { go, joinKey } from '../lib/route.svelte';
   import { STATES, strategyName } from '../lib/words';
   import LeaseLeft from './LeaseLeft.svelte';
-  import LifeBar from './LifeBar.svelte';
 
   let { job }: { job: JobDetail } = $props();
   const row = $derived(job.row);
@@ -63,10 +62,7 @@
     </dd>
   </dl>
 {/if}
-{#if job.life.length > 0}
-  <h3>Lifecycle</h3>
-  <LifeBar life={job.life} />
-{/if}
+
 {#if family.note || family.parent || family.children.length > 0}
   <h3>Related jobs</h3>
   {#if family.note}<p class="t2 note" data-testid="jobs.family.note"><Sentence text={family.note} /></p>{/if}
@@ -76,7 +72,7 @@
     {@render jobs('Depends on', family.waitsFor, 0, 'after')}
   </dl>
 {/if}
-<hr />
+{#if row.holder || family.note || family.parent || family.children.length > 0}<hr />{/if}
 <dl class="facts-list">
   <dt>Queue</dt>
   <dd><a href={hrefTo('jobs', { queue: row.queue })}><QueueName id={row.queue} /></a></dd>

@@ -30,7 +30,7 @@ function ago(at: number | null): string {
 /** Describes a job's state. Times in the text tick when it is used in a component. */
 export function summarize(row: JobRow): string {
   if (!row.removed) return describeState(row);
-  const removal = `It was removed${ago(row.removed.at)}. This is its record from the add log.`;
+  const removal = `It was removed${ago(row.removed.at)}, and this is its record from the add log.`;
   return `${row.state === 'gone' ? 'The job never finished.' : describeState(row)} ${removal}`;
 }
 
@@ -45,13 +45,13 @@ function describeState(row: JobRow): string {
       return `The job completed${ago(finishedAt)}${runTime}.`;
     }
     case 'active': {
-      const start = `${row.holder ? `Worker ${visible(row.holder.name)}` : 'A worker'} started the job${ago(startedAt)}.`;
+      const worker = row.holder ? `Worker ${visible(row.holder.name)}` : 'A worker';
       const closedAt = row.disconnectedAt ?? row.holder?.goneSince ?? null;
-      if (closedAt === null) return start;
+      if (closedAt === null) return `${worker} started the job${ago(startedAt)}.`;
       const outlook = row.holder
         ? ''
         : ' Unless it reconnects, the job stalls once its lock has expired and another worker is running.';
-      return `${start} It disconnected${ago(closedAt)}.${outlook}`;
+      return `${row.holder ? worker : 'The worker'} disconnected${ago(closedAt)}.${outlook}`;
     }
     case 'delayed': {
       if (runAt === null || !live.connected) return 'The job is waiting for its delay to end.';

@@ -2,13 +2,13 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import type { JobDetail } from '../bindings/JobDetail';
+  import type { Trial } from '../bindings/Trial';
   import CopyButton from '../components/CopyButton.svelte';
   import Drawer from '../components/Drawer.svelte';
   import DrawerActions from '../components/DrawerActions.svelte';
-  import DrawerAnswer from '../components/DrawerAnswer.svelte';
   import Ident from '../components/Ident.svelte';
-  import Sentence from '../components/Sentence.svelte';
   import ErrorCard from '../jobs/ErrorCard.svelte';
+  import { said } from '../lib/actions';
   import { second } from '../lib/clock.svelte';
   import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
@@ -17,6 +17,12 @@
   import { ask, followPulse, live } from '../lib/live.svelte';
   import { plainId, route, splitKey } from '../lib/route.svelte';
   import { stateVerb } from '../lib/words';
+  import { replayJob, tryOnAdd } from '../composer/replay';
+  import { supports } from '../lib/capabilities';
+  import Brief from '../story/Brief.svelte';
+  import Fold from '../story/Fold.svelte';
+  import Outcome from '../story/Outcome.svelte';
+  import Prevention from '../story/Prevention.svelte';
   import AttentionCard from './AttentionCard.svelte';
   import { actionsFor, asking, keyName, type LoadedKey } from './keyActions.svelte';
   import KeyFacts from './KeyFacts.svelte';
@@ -103,6 +109,15 @@
     return `Job \`${shortId(plainId(row.ownerId))}\` ${stateVerb(row.ownerState)}. ${windowNote ?? ''}`;
   }
 
+  const lastAdd = $derived(supports('addLog') ? key?.lastAdds[0] : undefined);
+  // A flow's parent cannot be replayed on its own.
+  const canTry = $derived(key?.row.ownerState !== 'waiting-children' && (!!lastAdd || key?.row.ownerState !== 'gone'));
+
+  function tryChange(trial: Trial | undefined): void {
+    if (lastAdd) tryOnAdd(lastAdd, trial);
+    else if (key) void said(replayJob({ id: key.row.ownerId, queue: key.row.queue }, trial));
+  }
+
   const child = $derived(blocker?.blocker);
   const links = $derived([
     ...jobLinks(key?.row.ownerState === 'gone' ? null : key?.row.ownerId, child && blocker?.row.name),
@@ -123,15 +138,13 @@
   {/snippet}
 
   {#if detail.gone}
-    <p class="callout tone-gray notice" data-testid="keys.gone" role="status">
-      This {noun} is no longer held. The next add with this {noun} creates a job.{key
-        ? ' Its last known state is shown below.'
-        : ''}
-    </p>
+    <Outcome tone="ok" icon="unlock" title="Not blocked" testid="keys.gone">
+      <p role="status">This {noun} is no longer held. The next add with this {noun} creates a job.</p>
+    </Outcome>
   {:else if detail.error}
     <p class="callout tone-danger notice" role="alert">{detail.error}</p>
   {/if}
-  {#if key}
+  {#if key && !detail.gone}
     {@const row = key.row}
     {#snippet menu()}
       <DrawerActions
@@ -147,32 +160,41 @@
         isHighlighted={isJobId || row.attention.some(({ code }) => code === 'paused')}
       />
     {/snippet}
-    <div class:past={detail.gone || !live.connected}>
-      <DrawerAnswer
+    <div class:past={!live.connected}>
+      <Outcome
         {...diagnosis ? markOf(row) : { icon: 'keys' as const, tone: 'gray' as const }}
         title={diagnosis?.title ?? headline(row)}
         testid="keys.answer"
       >
-        <p class="num"><Sentence text={diagnosis?.explanation ?? row.holder ?? explain(key)} {links} /></p>
-        {#if error}<ErrorCard {error} />{/if}
-      </DrawerAnswer>
-      {#if detail.gone}<!-- Nothing can be done with it. -->
-      {:else if diagnosis}<KeyFixes detail={key} {diagnosis} {menu} />
+        <Brief
+          parts={{ 'keys.reason': diagnosis?.explanation ?? row.holder ?? explain(key) }}
+          fold="keys.moreReason"
+          isWhole={diagnosis?.certain === false}
+          {links}
+        />
+        {#if error}<ErrorCard {error} isBrief />{/if}
+      </Outcome>
+      {#if diagnosis}<KeyFixes detail={key} {diagnosis} {menu} />
       {:else}{@render menu()}{/if}
 
       {#each alerts as item (item.code)}
         <AttentionCard {item} {row} can={key.can} testid="keys" without={['release', 'window']} />
       {/each}
+      <Prevention screen="keys" changes={diagnosis?.prevention ?? []} ontry={canTry ? tryChange : undefined} />
     </div>
   {/if}
   {#if key || detail.gone}
-    <hr />
-    <KeyHistory queue={name.queue} key={name.key} jobId={isJobId} seq={null} />
+    {#key `${joined} ${isJobId}`}<KeyHistory
+        query={{ queue: name.queue, key: name.key, jobId: isJobId, seq: null }}
+      />{/key}
   {/if}
   {#if key}
     {@const row = key.row}
-    <hr />
-    <div class:past={detail.gone || !live.connected}><KeyFacts {key} job={blocker} /></div>
+    {#if !detail.gone}
+      <Fold testid="keys.details" label={isJobId ? 'Job and counts' : 'Owner, TTL and counts'}
+        ><KeyFacts {key} job={blocker} /></Fold
+      >
+    {/if}
     {#if !isJobId}
       {@const asked = asking.id === key.id ? asking.what : null}
       <ReleaseDialog
@@ -192,9 +214,5 @@
   }
   .past {
     opacity: 0.6;
-  }
-
-  p {
-    overflow-wrap: anywhere;
   }
 </style>

@@ -1,4 +1,5 @@
 // Preferences of this window. They live in the window's own storage; the broker does not know them.
+import type { RuleSet } from '../bindings/RuleSet';
 import { theHost } from '../platform';
 import type { TimesMode } from './format';
 
@@ -18,6 +19,10 @@ export interface Settings {
   opensAlerts: boolean;
   /** In px, or 0 for the default. */
   drawerWidth: number;
+  /** The sections of drawers that the user has opened. */
+  openFolds: string[];
+  /** The library whose rules the playground teaches, or null until the playground is first opened. */
+  lessonRules: RuleSet | null;
   /** What closing the desktop window does while the broker runs. */
   closing: Closing;
   /** The screen shown last, to start with it next time. */
@@ -38,6 +43,8 @@ const DEFAULTS: Settings = {
   navCollapsed: false,
   opensAlerts: true,
   drawerWidth: 0,
+  openFolds: [],
+  lessonRules: null,
   closing: 'ask',
   lastScreen: '',
   lastConnection: '',

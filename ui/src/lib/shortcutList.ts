@@ -47,6 +47,7 @@ const PLAYGROUND: Shortcut[] = [
   ['R', 'Run or pause'],
   ['S', 'Step'],
   ['0', 'Reset'],
+  ['→ or ←', 'Next or previous step, in full screen'],
 ];
 
 const canChange = (capability: Capability): boolean => !live.readOnly && supports(capability);

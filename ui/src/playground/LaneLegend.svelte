@@ -50,12 +50,9 @@
     border-color: var(--accent);
     background: repeating-linear-gradient(135deg, var(--accent) 0 2px, transparent 0 5px);
   }
-  i.failed {
-    display: contents;
-    color: var(--danger);
-  }
-  i.failed::before {
-    content: '×';
+  i.failedRun {
+    border-color: var(--danger);
+    background: var(--danger);
   }
   i.key,
   i.idle {
@@ -66,11 +63,10 @@
   i.idle {
     opacity: 0.4;
   }
-  i.unknown {
-    display: contents;
-    font-style: normal;
-  }
-  i.unknown::before {
-    content: '?';
+  i.reset {
+    width: 2px;
+    height: 12px;
+    border: 0;
+    background: var(--text);
   }
 </style>

@@ -9,6 +9,7 @@
     ADDS_PX,
     labelled,
     labelWidth,
+    KEYS_PX,
     LANE_PX,
     pictureOf,
     reachOf,
@@ -26,8 +27,7 @@
     /** Describes the lane for screen readers. */
     name: string;
     real?: RealAxis | undefined;
-    /** The index of the add to emphasize. */
-    selected?: number;
+
     at: number;
     /** The stretch of time that is shown, in ms. Two numbers, so that only a change of them draws all anew. */
     from: number;
@@ -43,15 +43,12 @@
     onpoint: (thing: Thing | null) => void;
     /** Up or down was pressed. */
     onleave?: (step: -1 | 1) => void;
-    /** A click or Enter. */
-    onopen?: () => void;
   }
   let {
     lane,
     name,
     real,
-    selected,
-    onopen,
+
     at,
     from,
     to,
@@ -66,9 +63,7 @@
   }: Props = $props();
 
   let before: Picture | undefined;
-  const picture = $derived.by(
-    () => (before = steady(before, pictureOf(lane, { from, to, real }, width, payloads, selected))),
-  );
+  const picture = $derived.by(() => (before = steady(before, pictureOf(lane, { from, to, real }, width, payloads))));
   const now = $derived(scale({ from, to, real }, width)(t));
   // What is still open is drawn to the end of the picture and cut off at the moment: so a tick of the clock moves a few edges,
   // however many jobs there are.
@@ -83,7 +78,6 @@
 
   function keydown(event: KeyboardEvent) {
     if (event.key === 'ArrowUp' || event.key === 'ArrowDown') onleave?.(event.key === 'ArrowUp' ? -1 : 1);
-    else if (event.key === 'Enter' && onopen) onopen();
     else if (event.key === 'Escape' && pointed) onpoint(null);
     else {
       const step = STEPS[event.key];
@@ -113,8 +107,6 @@
   data-testid="playground.picture"
   data-lane={at}
   onkeydown={keydown}
-  onclick={onopen}
-  class:opens={onopen}
   onblur={() => onpoint(null)}
 >
   <svg {width} height={LANE_PX} aria-hidden="true" onpointerover={over} onpointerleave={() => onpoint(null)}>
@@ -171,9 +163,9 @@
     <g clip-path="url(#past-{at})">
       {#each picture.bands as band (band.key)}
         <g class="band" class:on={is('key', band.key)} data-thing="key:{band.key}">
-          <rect class="held" x={band.x} y={band.y} width={widthOf(band)} height={band.h} rx="1.5" />
+          <rect class="held" x={band.x} y={band.y} width={widthOf(band)} height={band.h} />
           {#if band.idle}
-            <rect class="idle" x={band.idle.x} y={band.y} width={widthOf(band.idle)} height={band.h} rx="1.5" />
+            <rect class="idle" x={band.idle.x} y={band.y} width={widthOf(band.idle)} height={band.h} />
           {/if}
         </g>
       {/each}
@@ -206,8 +198,6 @@
               y1={bar.y + bar.h / 2}
               y2={bar.y + bar.h / 2}
             />
-          {:else if bar.end === 'failed'}
-            <path class="dead" d="M{bar.x + widthOf(bar) - 7} {bar.y + 4}l6 6m0 -6l-6 6" />
           {/if}
           {#if label}
             <text class={label.kind} x={label.x + 4} y={bar.y + bar.h / 2 + 4}>{bar.label}</text>
@@ -219,29 +209,25 @@
       {@const d = `M${x - 2} ${ADDS_PX - 3}${'l4 5l-4 5'.repeat(6)}`}
       <g class="pause" data-testid="playground.pause"><path {d} /><path {d} /></g>
     {/each}
-    {#each [...picture.bars.filter((bar) => bar.end === 'unknown'), ...picture.bands.filter((band) => lane.keys[band.key]?.isEndUnknown)] as open, i (i)}
-      <text x={open.x + widthOf(open) + 2} y={open.y + open.h / 2 + 4}>?</text>
+    {#each picture.resets as x (x)}
+      <path class="reset" data-testid="playground.ttlReset" d="M{x} {LANE_PX - KEYS_PX - 2}v13" />
     {/each}
     {#each picture.marks as mark (mark.add)}
       <g
         class="mark"
-        class:on={is('add', mark.add) || mark.add === selected}
+        class:on={is('add', mark.add)}
         style:color="var(--{CHIPS[mark.chip].color})"
         data-testid="playground.add-mark"
         data-decision={mark.decision}
         data-thing="add:{mark.add}"
       >
-        {#if mark.add === selected}<path class="selected" d="M{mark.x} {ADDS_PX}V{LANE_PX}" /><path
-            d="M{mark.x} {ADDS_PX}V{LANE_PX}"
-            stroke-width="1.5"
-          />{/if}
         {#if mark.level !== null}
           <g transform="translate({mark.x - 6} {ADDS_PX - 13 - mark.level * 13}) scale(0.75)">
             <rect class="back" x="-1" y="-1" width="18" height="18" rx="4" />
             <path d={ICONS[CHIPS[mark.chip].icon]} stroke-width={mark.chip === 'held' ? 3 : 2} />
           </g>
           {#if mark.label}<text
-              x={mark.x + (mark.isFlipped ? -9 : mark.add === selected ? 9 : 8)}
+              x={mark.x + (mark.isFlipped ? -9 : 8)}
               text-anchor={mark.isFlipped ? 'end' : undefined}
               y={ADDS_PX - 3 - mark.level * 13}>{mark.label}</text
             >{/if}
@@ -284,8 +270,9 @@
     fill: var(--accent);
     stroke: var(--accent);
   }
-  .job rect.gone {
-    stroke-dasharray: 1 3;
+  .job rect.failedRun {
+    fill: var(--danger);
+    stroke: var(--danger);
   }
   .job rect.lost {
     stroke: var(--accent);
@@ -302,11 +289,16 @@
   .removed text {
     fill: var(--text2);
   }
-  text.active {
+  text.active,
+  text.failedRun {
     fill: var(--on);
   }
-  .strike,
-  .dead {
+  .reset {
+    stroke: var(--text);
+    stroke-width: 2;
+    pointer-events: none;
+  }
+  .strike {
     stroke: var(--danger);
     stroke-width: 1.5;
     fill: none;
@@ -332,13 +324,7 @@
     stroke-linejoin: round;
     paint-order: stroke;
   }
-  .mark .selected {
-    stroke: var(--bg1);
-    stroke-width: 3.5;
-  }
-  .opens .mark {
-    cursor: pointer;
-  }
+
   .pause {
     fill: none;
     stroke: var(--ctl);

@@ -4,6 +4,7 @@
   import type { LaneSpec } from '../bindings/LaneSpec';
   import type { LaneView } from '../bindings/LaneView';
   import type { PlayRun } from '../bindings/PlayRun';
+  import type { RuleSet } from '../bindings/RuleSet';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
@@ -13,13 +14,24 @@
   import { route } from '../lib/route.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
   import { settings } from '../lib/settings.svelte';
+  import { connectedSystem } from '../lib/system';
   import { CHIPS } from '../lib/words';
   import LaneAxis from './LaneAxis.svelte';
   import LaneHead from './LaneHead.svelte';
   import LaneLegend from './LaneLegend.svelte';
   import LanePicture from './LanePicture.svelte';
   import LaneTable from './LaneTable.svelte';
-  import { axisOf, domainOf, jobText, keyText, seconds, type Thing } from './layout';
+  import {
+    axisOf,
+    domainOf,
+    jobText,
+    keyText,
+    LANE_PX,
+    ROW_LABELS,
+    ROW_LABELS_PX,
+    seconds,
+    type Thing,
+  } from './layout';
   import { play } from './play.svelte';
   import { withLanes } from './share';
   import { draftOf, retainsJobId } from './strategies';
@@ -36,6 +48,8 @@
   let { run, t, note, editing, oncode }: Props = $props();
 
   const LANES_MAX = 3;
+  const canSend = (rules?: RuleSet) =>
+    route.place.at ? rules === connectedSystem() : rules === 'onceover' || rules === 'bullmq';
   const ACTIONS: RowAction<number>[] = [
     { id: 'code', label: 'Copy as code…', icon: 'code', run: (at) => oncode(at) },
     {
@@ -43,11 +57,11 @@
       label: 'Use this strategy…',
       icon: 'plus',
       // The composer follows the rules of the connected system.
-      hidden: (at) => live.readOnly || specs()[at]?.rules !== play.system,
+      hidden: (at) => live.readOnly || !canSend(specs()[at]?.rules),
       run: (at) =>
         openComposer({
           ...draftOf(specs()[at]!, run.scenario),
-          ...(play.system === 'bullmq' && !route.place.at && { queue: bullMqId(run.scenario.queue) }),
+          ...(specs()[at]?.rules === 'bullmq' && !route.place.at && { queue: bullMqId(run.scenario.queue) }),
         }),
     },
     {
@@ -138,6 +152,7 @@
         </button>
       {/if}
     </div>
+    <span></span>
     <LaneAxis ticks={table ? [] : axis} {width} />
     <div class="tools">
       <span class="t2">Result</span>
@@ -169,8 +184,12 @@
         />
       {:else}{@render heading('name', view.title, 'options', view.options, at)}{/if}
       {#if table}
+        <span></span>
         <LaneTable lane={view} {at} {t} {payloads} retained={retained(view)} />
       {:else}
+        <svg class="rows" width={ROW_LABELS_PX} height={LANE_PX} aria-hidden="true">
+          {#each ROW_LABELS as [label, y] (label)}<text x={ROW_LABELS_PX} {y} text-anchor="end">{label}</text>{/each}
+        </svg>
         <div class="paper" bind:clientWidth={width}>
           <LanePicture
             lane={view}
@@ -209,7 +228,7 @@
 <style>
   .lane {
     display: grid;
-    grid-template-columns: var(--head, 170px) minmax(0, 1fr) 170px;
+    grid-template-columns: var(--head, 150px) 20px minmax(0, 1fr) 160px;
     gap: 0 var(--s3);
     padding: 0 var(--s2) 0 var(--s4);
     border-top: 1px solid var(--line);
@@ -235,6 +254,12 @@
   .lane.tabular {
     align-items: start;
     padding-block: var(--s1);
+  }
+  .rows {
+    margin-top: 2px;
+    overflow: visible;
+    font-size: 11px;
+    fill: var(--text3);
   }
   .paper {
     min-width: 0;

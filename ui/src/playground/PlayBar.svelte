@@ -1,16 +1,19 @@
 <!-- @component The playground's title bar: the scenario, and ways to edit it and show it to others. -->
 <script lang="ts">
+  import type { RuleSet } from '../bindings/RuleSet';
   import Select from '../controls/Select.svelte';
   import { visible } from '../lib/format';
   import { route } from '../lib/route.svelte';
+  import { settings } from '../lib/settings.svelte';
   import { play, present, presentation } from './play.svelte';
 
   interface Props {
     editing: boolean;
     onscenario: (id: string) => void;
     onshare: () => void;
+    onrules: (rules: RuleSet) => void;
   }
-  let { editing = $bindable(), onscenario, onshare }: Props = $props();
+  let { editing = $bindable(), onscenario, onshare, onrules }: Props = $props();
 
   const scenarios = $derived.by(() => {
     const current = play.run?.scenario;
@@ -32,6 +35,14 @@
       bind:value={() => chosen, onscenario}
     />
   </div>
+  {#if play.scenarios.some(({ id }) => id === chosen)}
+    <Select
+      label="Library"
+      testid="playground.library"
+      options={play.ruleSets.map(({ id, label }) => ({ value: id, label }))}
+      bind:value={() => settings.lessonRules ?? play.system, onrules}
+    />
+  {/if}
   {#if !presentation.on}
     <button
       class="btn"

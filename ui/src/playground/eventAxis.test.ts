@@ -24,3 +24,8 @@ test('times that round to the same label are labeled once', () => {
   const ticks = eventTicks(knots, (t) => positionOf(knots, t) * 800, 800, 0, true);
   expect(ticks.map(({ label }) => label)).toEqual(['00:00:00', '+2.5s']);
 });
+
+test('regular traffic does not break the axis', () => {
+  const knots = knotsOf([0, 8, 14, 20, 26, 32, 38, 44].map((seconds) => seconds * 1_000));
+  expect(knots.filter(({ pauseMs }) => pauseMs > 0)).toEqual([]);
+});

@@ -6,6 +6,7 @@ import { clock, duration } from '../lib/format';
 const PAUSE_MIN_MS = 3_000;
 const PAUSE_RATIO = 1.5;
 const PAUSES_MAX = 8;
+const REGULAR_RATIO = 2;
 /** A shortened pause is at least as wide as a gap of this length. */
 const PAUSE_WIDTH_MIN_MS = 40;
 /** Every gap gets at least this fraction of the average width. */
@@ -47,6 +48,8 @@ export function knotsOf(times: number[]): Knot[] {
   let [rest, shortestPause, pauseWidth] = [sum(gaps), Infinity, 0];
   for (const [index, gap] of longest.entries()) {
     rest -= gap;
+    // Three gaps of similar length are regular traffic.
+    if ((longest[index - 2] ?? Infinity) < gap * REGULAR_RATIO) break;
     if (gap > Math.max(PAUSE_MIN_MS, rest * PAUSE_RATIO)) {
       [shortestPause, pauseWidth] = [gap, Math.max(PAUSE_WIDTH_MIN_MS, rest / (4 + index))];
     }

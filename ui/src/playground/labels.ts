@@ -5,29 +5,44 @@ import type { LaneView } from '../bindings/LaneView';
 import type { PlayRun } from '../bindings/PlayRun';
 import { CHIPS, type Word } from '../lib/words';
 
-/** What a timeline draws: a simulated lane, or the real history of a key. */
+/** What a timeline draws. */
 export type Lane = Pick<LaneView, 'adds' | 'jobs' | 'keys'>;
 
-export type DrawnSpan = Omit<LaneSpan, 'state'> & { state: LaneSpan['state'] | 'retry' };
+export type DrawnSpan = Omit<LaneSpan, 'state'> & { state: LaneSpan['state'] | 'retry' | 'failedRun' };
 
-/** Returns a job's spans, in which a delay after an attempt is the wait for a retry. */
-export const spansOf = ({ spans }: LaneJob): DrawnSpan[] =>
-  spans.map((span, index) =>
-    span.state === 'delayed' && spans[index - 1]?.state === 'active' ? { ...span, state: 'retry' } : span,
-  );
+/** Returns a job's spans. A run that did not complete is marked as failed, and a delay after it is the wait for a retry. */
+export const spansOf = ({ spans, end }: LaneJob): DrawnSpan[] =>
+  spans.map((span, index) => {
+    const next = spans[index + 1];
+    const hasFailed = next ? next.state !== 'gone' : end?.how === 'failed';
+    if (span.state === 'active' && hasFailed && span.workerGone === null) return { ...span, state: 'failedRun' };
+    return span.state === 'delayed' && spans[index - 1]?.state === 'active' ? { ...span, state: 'retry' } : span;
+  });
 
 export const SHAPE_LABELS = {
   waiting: 'waiting',
   delayed: 'delayed',
   active: 'active',
+  failedRun: 'failed run',
   retry: 'waiting to retry',
   lost: 'worker crashed',
   removed: 'removed',
-  failed: 'failed',
+
   key: 'key held',
   idle: 'key outlives job',
-  unknown: 'unknown',
+  reset: 'TTL reset',
 };
+
+/** Returns the times at which an add reset the TTL of a key. */
+export function ttlResets({ adds, keys }: Lane): number[] {
+  const isNewTtl = (t: number) =>
+    keys.some((key, at) => key.from === t && key.until !== null && at > 0 && key.until !== keys[at - 1]?.until);
+  const resets = adds.filter(
+    ({ decision, t }) =>
+      decision === 'extended' || decision === 'rejected.extend' || (decision === 'replaced' && isNewTtl(t)),
+  );
+  return resets.map(({ t }) => t);
+}
 
 /** Returns the label of payload version `v`. */
 export const payloadLabel = (payloads: string[], v: number): string => payloads[v - 1] ?? `v${v}`;
@@ -68,7 +83,7 @@ export function legendOf(lanes: Lane[]): { words: Word[]; shapes: [id: string, l
   const used = new Set<unknown>([
     ...spans.flatMap(({ state, from, to, workerGone }) => [from !== to && state, workerGone !== null && 'lost']),
     ...jobs.map(({ end }) => end?.how),
-    keys.some((key) => key.isEndUnknown) && 'unknown',
+    lanes.some((lane) => ttlResets(lane).length > 0) && 'reset',
     ...keys.flatMap(({ ownerEnded, to }) => ['key', ownerEnded !== null && ownerEnded !== to && 'idle']),
   ]);
   return {

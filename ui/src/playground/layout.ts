@@ -16,6 +16,7 @@ import {
   SHAPE_LABELS,
   shortened,
   spansOf,
+  ttlResets,
   type DrawnSpan,
   type Lane,
 } from './labels';
@@ -25,6 +26,15 @@ export const ADDS_PX = 28;
 export const JOBS_PX = 42;
 export const KEYS_PX = 13;
 export const LANE_PX = ADDS_PX + JOBS_PX + KEYS_PX;
+
+/** The width of the rows' labels, in px. */
+export const ROW_LABELS_PX = 30;
+/** Each row's label, and the y of its baseline in px. */
+export const ROW_LABELS = [
+  ['Adds', ADDS_PX - 3],
+  ['Jobs', ADDS_PX + 12],
+  ['Key', LANE_PX - 4],
+] as const;
 
 /** Longest stretch of time in one picture, in ms; older things leave at the left. */
 const SPAN_MAX_MS = 60_000;
@@ -165,6 +175,8 @@ export interface Picture {
   bars: Bar[];
   marks: Mark[];
   bands: Band[];
+  /** The x in px of each add that reset the TTL. */
+  resets: number[];
 }
 
 /** The x in px up to which something is drawn. What has only just begun counts with its least width. */
@@ -179,17 +191,24 @@ export function reachOf({ bars, bands }: Picture): number {
 export function labelled(bar: Bar, now: () => number): BarPart | undefined {
   if (bar.h < LABEL_H_PX) return undefined;
   const roomy = bar.parts.filter(({ x, w }) => (w ?? now() - x) >= labelWidth(bar.label) + 6);
-  return roomy.find((part) => part.kind === 'active') ?? roomy[0];
+  return roomy.find((part) => part.kind === 'active' || part.kind === 'failedRun') ?? roomy[0];
 }
 
 /** The whole picture, except for what depends on the present moment. */
-export function pictureOf(lane: Lane, domain: Domain, width: number, payloads: string[] = [], selected = -1): Picture {
+export function pictureOf(lane: Lane, domain: Domain, width: number, payloads: string[] = []): Picture {
   const at = scale(domain, width);
   const label = (v: number) => shortened(visible(payloadLabel(payloads, v)), LABEL_COLUMNS_MAX);
   return {
     bars: barsOf(lane.jobs, at, domain, label),
-    marks: domain.real ? realMarksOf(lane, at, domain, label, selected) : marksOf(lane, at, domain, label),
+    marks: domain.real ? realMarksOf(lane, at, domain, label) : marksOf(lane, at, domain, label),
     bands: bandsOf(lane.keys, at, domain),
+    resets: [
+      ...new Set(
+        ttlResets(lane)
+          .filter((t) => t >= domain.from)
+          .map((t) => Math.round(at(t))),
+      ),
+    ],
   };
 }
 
@@ -202,6 +221,7 @@ export function steady(before: Picture | undefined, picture: Picture): Picture {
     bars: keep(before.bars, picture.bars),
     marks: keep(before.marks, picture.marks),
     bands: keep(before.bands, picture.bands),
+    resets: picture.resets,
   };
 }
 
@@ -294,19 +314,13 @@ function marksOf(lane: Lane, at: (t: number) => number, domain: Domain, label: (
   });
 }
 
-/** Gives icons and labels first to the selected add, the newest one and those that created a job. The rest get the room that is left. */
-function realMarksOf(
-  lane: Lane,
-  at: (t: number) => number,
-  domain: Domain,
-  label: (v: number) => string,
-  selected: number,
-): Mark[] {
+/** Gives icons and labels first to the newest add and those that created a job. The rest get the room that is left. */
+function realMarksOf(lane: Lane, at: (t: number) => number, domain: Domain, label: (v: number) => string): Mark[] {
   const adds = lane.adds.map((add, index) => ({ ...add, index })).filter(({ t }) => t >= domain.from && t <= domain.to);
   const right = at(Infinity) + EDGE_PX;
   const isCrowded = adds.length > right / MARK_PX;
   const rank = ({ index, chip }: (typeof adds)[number]) =>
-    index === selected ? 0 : index === adds.at(-1)?.index ? 1 : chip === 'created' ? 2 : 3;
+    index === adds.at(-1)?.index ? 1 : chip === 'created' ? 2 : 3;
   const taken: [number, number][][] = Array.from({ length: MARK_LEVELS }, () => []);
   // The ticks of the other adds take the lower level.
   if (isCrowded) taken[0]!.push([0, right]);
@@ -355,8 +369,13 @@ function bandsOf(keys: LaneKey[], at: (t: number) => number, domain: Domain): Ba
   const height = KEYS_PX / (overlap ? Math.min(names.length, BAND_ROWS) : 1);
   return shown.map(({ key, index }) => {
     const row = overlap ? names.indexOf(`${key.queue}\n${key.key}`) % BAND_ROWS : 0;
+    const next = keys[index + 1];
+    const { x, w } = place(key);
+    // BullMQ's `replace` gives the key another owner, but keeps its TTL.
+    const continues = w !== null && key.until !== null && next?.from === key.to && next.until === key.until;
     return {
-      ...place(key),
+      x,
+      w: continues ? w + 1 : w,
       key: index,
       y: LANE_PX - KEYS_PX + row * height,
       h: Math.min(9, height - 1),
@@ -389,7 +408,7 @@ export function thingsOf(lane: Lane): Thing[] {
 export function jobText(job: LaneJob, t: number, payloads: string[] = [], time = seconds): string {
   const spans = spansOf(job).map(({ state, from, to, workerGone }) => {
     const gone = workerGone === null ? '' : ` (worker crashed at ${seconds(workerGone)})`;
-    return `${state === 'gone' ? 'unknown state' : state === 'retry' ? SHAPE_LABELS.retry : STATES[state].text} for ${took((to ?? t) - from)}${gone}`;
+    return `${state === 'gone' ? 'unknown state' : state === 'retry' || state === 'failedRun' ? SHAPE_LABELS[state] : STATES[state].text} for ${took((to ?? t) - from)}${gone}`;
   });
   const end =
     job.end === null

@@ -50,7 +50,7 @@ class Play {
   /** The changed versions of those scenarios, and of the custom scenario. */
   readonly edits = new StoredScenarios(EDITS_KEY);
   ruleSets = $state.raw<RuleSetView[]>([]);
-  /** The connected system, whose rules new lanes use. */
+  /** The chosen library, whose rules new lanes use. */
   system: RuleSet = 'onceover';
   /** Where the clock stands, moved on between two answers. */
   t = $state(0);
@@ -177,7 +177,7 @@ class Play {
 
   /**
    * Returns whether the run was set up for another system, so that `builtIn` should replace it. Call it once when the screen
-   * opens: it also records the connected system for the next visit.
+   * opens or the library changes: it also records the library for the next visit.
    */
   needsReload(builtIn: Scenario | undefined): boolean {
     const previous = sessionStorage.getItem(SYSTEM_KEY) ?? 'onceover';
@@ -330,9 +330,18 @@ function sessionName(): string {
 /** Presentation: no navigation, larger type. */
 export const presentation = $state({ on: false });
 
+/** Opens a lesson at its question, and leaves it at its answer. A run with manual actions stays as it is. */
+export function setPresenting(on: boolean): void {
+  if (presentation.on === on) return;
+  presentation.on = on;
+  const { run } = play;
+  if (!run || run.scenario.script.length === 0 || run.played.length > 0) return;
+  void play.act({ do: on ? 'load' : 'show', scenario: run.scenario });
+}
+
 /** Begins or ends it, with the whole screen where the host gives that. */
 export function present(on: boolean): void {
-  presentation.on = on;
+  setPresenting(on);
   const screen = on
     ? document.documentElement.requestFullscreen?.()
     : document.fullscreenElement && document.exitFullscreen();

@@ -4,7 +4,19 @@ import type { PlayRun } from '../bindings/PlayRun';
 import { ICONS } from '../lib/icons';
 import { CHIPS, type Word } from '../lib/words';
 import { answerOf, legendOf, quoted } from './labels';
-import { ADDS_PX, axisOf, domainOf, labelled, labelWidth, LANE_PX, pictureOf, scale } from './layout';
+import {
+  ADDS_PX,
+  axisOf,
+  domainOf,
+  labelled,
+  labelWidth,
+  KEYS_PX,
+  LANE_PX,
+  pictureOf,
+  ROW_LABELS,
+  ROW_LABELS_PX,
+  scale,
+} from './layout';
 import type { Band, Bar, Domain, Mark, Stretch } from './layout';
 import { Column, element, escaped, text, type Attributes } from './svg';
 
@@ -18,7 +30,7 @@ const RESULT_WIDTH = 260;
 const GAP = 20;
 /** Timelines are laid out as on the screen, and then enlarged by this factor. */
 const ZOOM = 1.4;
-const TIMELINE_X = MARGIN + HEAD_WIDTH + GAP;
+const TIMELINE_X = MARGIN + HEAD_WIDTH + ROW_LABELS_PX * ZOOM;
 const RESULT_X = WIDTH - MARGIN - RESULT_WIDTH;
 const TIMELINE_WIDTH = (RESULT_X - GAP - TIMELINE_X) / ZOOM;
 
@@ -42,6 +54,8 @@ const SHAPES = {
   retry: { fill: 'none', stroke: COLORS.danger, 'stroke-dasharray': '3 2' },
   delayed: { fill: 'none', stroke: COLORS.warn, 'stroke-dasharray': '3 2' },
   active: { fill: COLORS.accent, stroke: COLORS.accent },
+  failedRun: { fill: COLORS.danger, stroke: COLORS.danger },
+  reset: { fill: COLORS.text, width: 2 },
   lost: { fill: COLORS.accent, 'fill-opacity': 0.2, stroke: COLORS.accent },
   key: { fill: COLORS['dedup-fill'], 'fill-opacity': 0.85 },
   idle: { fill: COLORS['dedup-fill'], 'fill-opacity': 0.38 },
@@ -91,7 +105,7 @@ function axis(domain: Domain, y: number): string {
 }
 
 function timeline(run: PlayRun, index: number, domain: Domain, t: number): string {
-  const { bars, marks, bands } = pictureOf(run.lanes[index]!, domain, TIMELINE_WIDTH, run.scenario.payloads);
+  const { bars, marks, bands, resets } = pictureOf(run.lanes[index]!, domain, TIMELINE_WIDTH, run.scenario.payloads);
   const at = scale(domain, TIMELINE_WIDTH);
   const highlights = run.differences
     .filter(({ lanes }) => lanes.includes(index))
@@ -101,6 +115,8 @@ function timeline(run: PlayRun, index: number, domain: Domain, t: number): strin
     ...marks.map(mark),
     ...bands.map((one) => band(one, at(t))),
     ...bars.map((one) => bar(one, at(t))),
+    ...resets.map((x) => element('rect', { x: x - 1, y: LANE_PX - KEYS_PX - 2, height: 13, ...SHAPES.reset })),
+    ...ROW_LABELS.map(([label, y]) => text(label, { x: -2, y, 'text-anchor': 'end', fill: COLORS.text2 })),
   ].join('');
 }
 
@@ -133,7 +149,7 @@ function mark({ x, level, chip, label, isFlipped }: Mark): string {
 }
 
 function band(one: Band, now: number): string {
-  const row = { y: one.y, height: one.h, rx: 1.5 };
+  const row = { y: one.y, height: one.h };
   const held = element('rect', { ...extent(one, now), ...row, ...SHAPES.key });
   if (!one.idle) return held;
   return held + element('rect', { ...extent(one.idle, now), ...row, fill: COLORS.bg1, 'fill-opacity': 0.55 });
@@ -147,13 +163,13 @@ function bar(one: Bar, now: number): string {
   const labelPart = labelled(one, () => now);
   const [end, middle] = [one.x + extent(one, now).width, one.y + one.h / 2];
   if (labelPart) {
-    const fill = labelPart.kind === 'active' ? COLORS.bg1 : COLORS.text;
+    const fill = labelPart.kind === 'active' || labelPart.kind === 'failedRun' ? COLORS.bg1 : COLORS.text;
     parts.push(text(one.label, { x: labelPart.x + 4, y: middle + 4, fill }));
   }
   if (one.end === 'removed') {
     const x1 = labelPart ? Math.min(labelPart.x + 7 + labelWidth(one.label), end - 3) : one.x - 2;
     parts.push(element('line', { x1, x2: end + 2, y1: middle, y2: middle, ...RED_LINE }));
-  } else if (one.end === 'failed') parts.push(icon(CHIPS.rejected, end, middle - 6, 12));
+  }
   return parts.join('');
 }
 
@@ -168,8 +184,7 @@ function legend({ lanes, scenario }: PlayRun, y: number): string {
   };
   for (const word of words) add(word.text, icon(word, x, y, 16));
   for (const [id, label] of shapes) {
-    if (id === 'failed') add(label, icon(CHIPS.rejected, x, y, 16));
-    else if (id === 'removed') add(label, element('line', { x1: x, x2: x + 16, y1: y + 8, y2: y + 8, ...RED_LINE }));
+    if (id === 'removed') add(label, element('line', { x1: x, x2: x + 16, y1: y + 8, y2: y + 8, ...RED_LINE }));
     else
       add(label, element('rect', { x, y: y + 3, width: 16, height: 10, rx: 2, ...SHAPES[id as keyof typeof SHAPES] }));
   }

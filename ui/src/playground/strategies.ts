@@ -59,6 +59,7 @@ export function draftOf(lane: LaneSpec, scenario: Scenario): Partial<NewAdd> {
     extend: strategy === 'extend' || strategy === 'extendReplace',
     replace: strategy === 'replace' || strategy === 'extendReplace' || strategy === 'keepLastReplace',
     keepLastIfActive: strategy === 'keepLast' || strategy === 'keepLastReplace',
+    reschedule: strategy === 'reschedule',
     delayMs: lane.delayMs || null,
     removeOnComplete: lane.removeWhenFinished,
     removeOnFail: lane.removeWhenFinished,

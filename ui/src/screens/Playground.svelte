@@ -6,13 +6,14 @@
   import { composer } from '../lib/composer.svelte';
   import { readText } from '../lib/readText';
   import { currentTarget, route, setParams } from '../lib/route.svelte';
+  import { setSetting, settings } from '../lib/settings.svelte';
   import { inChord, isTyping, singleKey } from '../lib/shortcuts';
   import { connectedSystem } from '../lib/system';
   import { toasts } from '../lib/toasts.svelte';
   import Controls, { type NextAdd } from '../playground/Controls.svelte';
   import Lanes from '../playground/Lanes.svelte';
   import PlayBar from '../playground/PlayBar.svelte';
-  import { COMPARED_ID, COMPARED_KEY, play, present, presentation } from '../playground/play.svelte';
+  import { COMPARED_ID, COMPARED_KEY, play, present, presentation, setPresenting } from '../playground/play.svelte';
   import PlayLog from '../playground/PlayLog.svelte';
   import ShareDialog, { type ShareTab } from '../playground/ShareDialog.svelte';
   import Story from '../playground/Story.svelte';
@@ -24,6 +25,13 @@
   /** The largest scale outside full screen. */
   const ZOOM_MAX = 1.25;
   const MANUAL_HINT = 'Press Space to add a job. Every lane receives the same add, so you can compare the strategies.';
+  /** A presenter's remote sends either pair of keys. */
+  const CLICKER_KEYS: Record<string, 'step' | 'stepBack'> = {
+    ArrowRight: 'step',
+    PageDown: 'step',
+    ArrowLeft: 'stepBack',
+    PageUp: 'stepBack',
+  };
   const OURS = /^[ rs0wcf123]$/;
 
   let share = $state(false);
@@ -40,7 +48,7 @@
   let loadingId: string | null = null;
 
   const run = $derived(play.run);
-  const system = $derived(connectedSystem());
+  const system = $derived(settings.lessonRules);
   const scenarioId = $derived(run?.scenario.id);
   const showsControls = $derived(editing && !presentation.on);
   /** A presenter expects Space to play. A scenario without a script has nothing to play. */
@@ -56,9 +64,13 @@
     untrack(() => (editing ||= run?.scenario.script.length === 0 || run?.played.length !== 0));
   });
 
+  // The first lesson uses the library of the user's queues. After that, only the user changes it.
   $effect(() => {
-    const connected = system;
-    if (connected) return untrack(() => play.start(connected));
+    if (system === null && connectedSystem()) setSetting('lessonRules', connectedSystem());
+  });
+  $effect(() => {
+    const rules = system;
+    if (rules) return untrack(() => play.start(rules));
   });
   onDestroy(() => present(false));
 
@@ -72,7 +84,7 @@
     if (scenario && (isStale || scenario.id !== run.scenario.id || (opened !== null && scenario.id === wanted))) {
       next.v = '';
       if (scenario.id !== run.scenario.id) [editing, loadingId] = [false, scenario.id];
-      void play.act({ do: 'show', scenario });
+      void play.act({ do: untrack(() => presentation.on) ? 'load' : 'show', scenario });
     }
     tell(scenario?.id ?? run.scenario.id);
   });
@@ -103,6 +115,11 @@
       present(false);
       event.preventDefault();
     }
+    const step = CLICKER_KEYS[event.key];
+    if (step && presentation.on && !event.altKey && !event.metaKey && !isTyping(event.target)) {
+      if (!play.isBusy || !event.repeat) void play.act({ do: step });
+      event.preventDefault();
+    }
     // The key after G names a screen.
     if (inChord() || !singleKey(event)) return;
     const target = event.target instanceof Element ? event.target : null;
@@ -119,7 +136,7 @@
   }
 
   function pressed(key: string) {
-    editing ||= key !== 'r';
+    editing ||= !presentation.on && key !== 'r';
     if (key === ' ') add();
     else if (key === 'r') void play.toggle();
     else if (key === 's') void play.act({ do: 'step' });
@@ -164,7 +181,7 @@
 <svelte:document
   onfullscreenchange={() => {
     // The browser's own ways out lead out of the presentation, too.
-    if (!document.fullscreenElement) presentation.on = false;
+    if (!document.fullscreenElement) setPresenting(false);
   }}
 />
 
@@ -186,6 +203,10 @@
 >
   <PlayBar
     bind:editing
+    onrules={(rules) => {
+      opened = null;
+      setSetting('lessonRules', rules);
+    }}
     onscenario={(id) => setParams({ s: id }, true)}
     onshare={() => {
       shareTab = 'image';

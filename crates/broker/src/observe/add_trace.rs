@@ -6,6 +6,7 @@ use crate::observe::add_ring::Ring;
 use crate::observe::job_index::Name;
 use crate::observe::scripted::{ScriptedAdd, options_to_json};
 use onceover_backend::incidental::only_differences;
+use onceover_backend::record::Run;
 use onceover_backend::trace::{
     AddOptions, AddTrace, Expiry, Feature, JobEvent, JobEventKind, KeyEnd, Library, PreviousJob, has_started,
 };
@@ -31,6 +32,19 @@ impl AddEntry {
     #[must_use]
     pub fn deferred_job(&self) -> Option<&str> {
         self.job.as_ref()?.deferred_job.as_deref()
+    }
+
+    /// Returns the runs of the add's job, without their workers and stack traces.
+    #[must_use]
+    pub fn runs(&self) -> Vec<Run> {
+        let runs = self.record.iter().flat_map(|record| &record.runs);
+        runs.map(|run| Run {
+            ended_at: run.ended_at,
+            outcome: run.outcome,
+            error: run.error.clone(),
+            ..Run::started(run.started_at, None)
+        })
+        .collect()
     }
 
     fn events(&self) -> &[JobEvent] {

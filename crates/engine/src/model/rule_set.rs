@@ -23,6 +23,8 @@ pub struct Rules {
     pub has_hash: bool,
     /// Whether the system has `keepLastIfActive`.
     pub has_keep_last: bool,
+    /// Whether a duplicate can restart the delay of its job. The engine does not do this itself.
+    pub has_reschedule: bool,
     /// What a duplicate with `extend` and a TTL does. `None` if the system has no such option.
     pub extend: Option<ByOwnerState>,
     /// What a duplicate with `replace` does. `None` if the system has no such option.

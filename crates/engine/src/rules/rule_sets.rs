@@ -18,6 +18,7 @@ use crate::time::Timestamp;
 const ONCEOVER: Rules = Rules {
     has_hash: true,
     has_keep_last: true,
+    has_reschedule: false,
     extend: Some(ByOwnerState { delayed: Extend, waiting: Extend, active: RejectAndExtend, finished: RejectAndExtend }),
     replace: Some(ByOwnerState { delayed: Replace, waiting: Replace, active: Create, finished: Create }),
     replace_keeps_ttl: false,
@@ -33,6 +34,7 @@ const ONCEOVER: Rules = Rules {
 const BULLMQ: Rules = Rules {
     has_hash: false,
     has_keep_last: true,
+    has_reschedule: true,
     extend: Some(ByOwnerState { delayed: Extend, waiting: Extend, active: Extend, finished: Extend }),
     replace: Some(ByOwnerState { delayed: Replace, waiting: Deduplicate, active: Deduplicate, finished: Deduplicate }),
     replace_keeps_ttl: true,
@@ -48,6 +50,7 @@ const BULLMQ: Rules = Rules {
 const BUNQUEUE: Rules = Rules {
     has_hash: false,
     has_keep_last: false,
+    has_reschedule: false,
     extend: Some(ByOwnerState { delayed: Extend, waiting: Extend, active: RejectAndExtend, finished: Create }),
     replace: Some(ByOwnerState { delayed: Replace, waiting: Replace, active: Create, finished: Create }),
     replace_keeps_ttl: false,
@@ -63,6 +66,7 @@ const BUNQUEUE: Rules = Rules {
 const CONVEYOR: Rules = Rules {
     has_hash: true,
     has_keep_last: false,
+    has_reschedule: false,
     extend: None,
     replace: None,
     replace_keeps_ttl: false,

@@ -126,6 +126,8 @@ pub enum LaneStrategy {
     KeepLast,
     /// Like `KeepLast`, and the newest add also replaces a job that has not started.
     KeepLastReplace,
+    /// A duplicate restarts the delay of the existing job, which keeps its payload.
+    Reschedule,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -202,6 +204,7 @@ impl LaneStrategy {
             LaneStrategy::Hash => "Payload hash",
             LaneStrategy::KeepLast => "keepLastIfActive",
             LaneStrategy::KeepLastReplace => "Replace + keepLastIfActive",
+            LaneStrategy::Reschedule => "Reschedule",
         }
     }
 
@@ -217,7 +220,8 @@ impl LaneStrategy {
             | LaneStrategy::ExtendReplace
             | LaneStrategy::Hash
             | LaneStrategy::KeepLast
-            | LaneStrategy::KeepLastReplace => true,
+            | LaneStrategy::KeepLastReplace
+            | LaneStrategy::Reschedule => true,
         }
     }
 

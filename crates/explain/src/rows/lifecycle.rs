@@ -107,7 +107,7 @@ fn wait_after(run: &Run, from: i64, next_start: Option<i64>, attempt: u64, prese
 
 /// Stands for the time before the oldest run that is known.
 pub fn unrecorded_span(from: i64, to: Option<i64>) -> LifeSpan {
-    span(from, to, JobState::Delayed, "Earlier waits, attempts and backoffs (their times were not recorded)")
+    span(from, to, JobState::Gone, "Earlier waits, attempts and backoffs (their times were not recorded)")
 }
 
 pub fn span(from: i64, to: Option<i64>, state: JobState, text: &str) -> LifeSpan {

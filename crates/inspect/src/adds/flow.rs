@@ -115,7 +115,7 @@ pub async fn replay(server: &LocalServer, seq: u64) -> Outcome {
             refused(RefusalCode::Changed, message)
         }
     };
-    let job_id = results.first().map(|root| connection.ids.job(&queue, &root.job));
+    let job_id = results.first().map(|root| connection.origin.ids().job(&queue, &root.job));
     // Updates the handle's revision, which the result reports.
     read_core(server.broker(), move |_| ActionResult { seq, job_id, ..result }).await
 }

@@ -145,7 +145,7 @@ fn read_snapshot(core: &CoreView<'_>, seq: u64) -> Option<AddSnapshot> {
     let entry = core.add_log.get(seq)?.clone();
     let data = full_payload(core, &entry);
     let owner_data = lost::owner_data(core, &entry);
-    let since = entry.decided().and_then(|record| since::changes(core, seq, record));
+    let since = entry.decided().and_then(|record| since::changes(core, seq, record).describe());
     let job = entry.decided().and_then(|record| record.decision.generation);
     let is_job_gone = job.is_some_and(|job| core.engine.job_by_generation(job).is_none());
     Some(AddSnapshot { revision: core.revision, now: core.now, entry, data, owner_data, since, is_job_gone })
@@ -168,10 +168,7 @@ fn detail(snapshot: AddSnapshot) -> AddDetail {
         asked,
         since,
         is_job_gone,
-        steps: record.map_or_else(
-            || vec![format!("Rejected before the job ID or key was checked: {}", row.why)],
-            decision::steps,
-        ),
+        steps: vec![row.why.clone()],
         key_before,
         key_after,
         data: available_data.map(|data| payload_text(data, entry.data_bytes)),

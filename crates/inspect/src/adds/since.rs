@@ -1,31 +1,40 @@
-//! Describes what has happened to an add's job and key since the add.
+//! Reads what has happened to a bunqueue add's job and key since the add.
 
 use onceover_broker::CoreView;
 use onceover_broker::observe::add_log::AddSource;
 use onceover_engine::api::effects::AddRecord;
-use onceover_engine::model::job::StoredState;
-use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{DecisionCode, FreedBy, Outcome};
-use onceover_explain::text::decision::{OVERWRITTEN, became};
-use onceover_explain::text::queue_health::PAUSED;
-use onceover_explain::text::record::end_sentence;
-use onceover_explain::text::words::short_id;
+use onceover_explain::text::decision::{Deferral, KeyChange, Since};
+use onceover_explain::text::words::{backend_state, short_id};
 
-/// Returns `None` if nothing has changed and the job is not held up by a pause.
-pub fn changes(core: &CoreView<'_>, seq: u64, record: &AddRecord) -> Option<String> {
-    deferred_outcome(core, seq, record).or_else(|| {
-        let sentences = [job_change(core, seq, record), key_change(core, record), pause(core, record)];
-        sentences.into_iter().flatten().reduce(|text, next| format!("{text} {next}"))
-    })
+pub fn changes(core: &CoreView<'_>, seq: u64, record: &AddRecord) -> Since {
+    let decision = &record.decision;
+    let earlier_state = match &decision.owner {
+        Some(owner) if Some(owner.generation) == decision.generation => owner.state,
+        _ => Some(record.add.spec.initial_state()),
+    };
+    let job = decision.generation.map(|job| core.engine.job_by_generation(job));
+    let queue = job.flatten().map(|job| &job.spec.queue);
+    Since {
+        state: job.map(|job| backend_state(job.map(|job| job.state_name(core.now)))),
+        earlier_state: Some(backend_state(earlier_state)),
+        end: core.add_log.get(seq).and_then(|entry| entry.record.as_ref()?.end()),
+        is_id_reused: false,
+        is_paused: core.engine.queues().iter().any(|other| other.paused && Some(&other.name) == queue),
+        deferral: deferral(core, seq, record),
+        key: key_change(core, record),
+    }
 }
 
 fn is_deferred(record: &AddRecord) -> bool {
     matches!(record.decision.code, DecisionCode::NextHeld | DecisionCode::NextUpdated)
 }
 
-/// Says what became of a deferred add, if the log shows it.
-fn deferred_outcome(core: &CoreView<'_>, seq: u64, record: &AddRecord) -> Option<String> {
-    let key = record.add.dedup_key.as_deref().filter(|_| is_deferred(record))?;
+fn deferral(core: &CoreView<'_>, seq: u64, record: &AddRecord) -> Option<Deferral> {
+    if !is_deferred(record) {
+        return None;
+    }
+    let key = record.add.dedup_key.as_deref()?;
     let next = core.add_log.after(seq).find_map(|entry| {
         let later = entry
             .decided()
@@ -34,51 +43,27 @@ fn deferred_outcome(core: &CoreView<'_>, seq: u64, record: &AddRecord) -> Option
             && later.add.spec.dedup.keep_last
             && later.add.data == record.add.data;
         (is_resent || is_deferred(later)).then_some(&later.decision)
-    })?;
-    if next.code == DecisionCode::NextUpdated && next.generation == record.decision.generation {
-        return Some(OVERWRITTEN.to_owned());
-    }
-    next.job.as_ref().filter(|_| next.code.outcome() == Outcome::Created).map(|id| became(&short_id(id)))
-}
-
-fn pause(core: &CoreView<'_>, record: &AddRecord) -> Option<String> {
-    let job =
-        core.engine.job_by_generation(record.decision.generation?).filter(|job| job.state == StoredState::Queued)?;
-    core.engine.queues().iter().any(|queue| queue.paused && queue.name == job.spec.queue).then(|| PAUSED.to_owned())
-}
-
-fn job_change(core: &CoreView<'_>, seq: u64, record: &AddRecord) -> Option<String> {
-    let end = core.add_log.get(seq).and_then(|entry| entry.record.as_ref()?.end());
-    if let Some(end) = end.filter(|end| end.is_removed) {
-        return Some(end_sentence(&end));
-    }
-    let decision = &record.decision;
-    let then = match decision.owner.as_ref().filter(|owner| Some(owner.generation) == decision.generation) {
-        Some(owner) => owner.state,
-        None => Some(record.add.spec.initial_state()),
-    };
-    let now = core.engine.job_by_generation(decision.generation?).map(|job| job.state_name(core.now));
-    let job = decision.job.as_ref().filter(|_| is_deferred(record));
-    let job = job.map_or_else(|| "The job".to_owned(), |id| format!("Job {}", short_id(id)));
-    (now != then).then(|| match now {
-        None => format!("{job} no longer exists."),
-        Some(state @ (JobState::Completed | JobState::Failed)) => format!("{job} has since {}.", state.as_str()),
-        Some(JobState::WaitingChildren) => format!("{job} is now waiting for children."),
-        Some(state) => format!("{job} is now {}.", state.as_str()),
+    });
+    Some(match next {
+        Some(next) if next.code == DecisionCode::NextUpdated && next.generation == record.decision.generation => {
+            Deferral::Overwritten
+        }
+        Some(next) if next.code.outcome() == Outcome::Created => Deferral::Became(short_id(next.job.as_ref()?)),
+        _ => Deferral::Behind(short_id(record.decision.job.as_ref()?)),
     })
 }
 
-fn key_change(core: &CoreView<'_>, record: &AddRecord) -> Option<String> {
-    let (queue, key, then) = (&record.add.spec.queue, record.add.dedup_key.as_deref()?, record.key_after.as_ref()?);
+fn key_change(core: &CoreView<'_>, record: &AddRecord) -> Option<KeyChange> {
+    let queue = &record.add.spec.queue;
+    let key = record.add.dedup_key.as_deref()?;
+    let owner = record.key_after.as_ref()?.owner;
     if let Some(entry) = core.engine.key(queue, key, core.now) {
-        return (entry.owner != then.owner)
-            .then(|| format!("The key is now held by job {}.", short_id(&entry.owner_id)));
+        return (entry.owner != owner).then(|| KeyChange::HeldBy(short_id(&entry.owner_id)));
     }
-    let freed = core.engine.freed(queue, key).filter(|freed| freed.owner == then.owner);
-    let text = match freed.map(|freed| freed.by) {
-        Some(FreedBy::TtlExpired) => "The key has since expired.",
-        Some(_) => "The key has since been released.",
-        None => "The key is no longer held.",
-    };
-    Some(text.to_owned())
+    let freed = core.engine.freed(queue, key).filter(|freed| freed.owner == owner);
+    Some(match freed.map(|freed| freed.by) {
+        Some(FreedBy::TtlExpired) => KeyChange::Expired,
+        Some(_) => KeyChange::Released,
+        None => KeyChange::Free,
+    })
 }

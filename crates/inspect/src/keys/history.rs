@@ -106,6 +106,7 @@ fn recorded_add(entry: &AddEntry) -> Option<RecordedAdd> {
     Some(RecordedAdd {
         row: row(entry),
         add: entry.to_add(),
+        runs: entry.runs(),
         payload: RecordedPayload::packed(add.data.as_deref().unwrap_or_default(), !entry.is_truncated()),
         follows: matches!(entry.source, AddSource::Broker) && add.spec.dedup.keep_last,
     })

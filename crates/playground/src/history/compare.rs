@@ -3,7 +3,7 @@
 use super::labels::Versions;
 use super::record::KeyRecord;
 use super::script::{self, millis};
-use super::{completed_at, conclusions, lacks_runs, result, runs, view};
+use super::{completed_at, conclusions, lacks_runs, lane, result, runs};
 use crate::bad_request;
 use crate::builtin::COMPARED_ID;
 use crate::describe::duration;
@@ -28,7 +28,7 @@ const THROTTLE_MS: [u32; 4] = [60_000, 3_600_000, 86_400_000, 604_800_000];
 /// # Errors
 /// The history has no adds, or is too long to simulate.
 pub fn scenario(record: &KeyRecord) -> Result<Scenario, ApiError> {
-    let history = view(record);
+    let history = lane(record);
     if history.adds.is_empty() {
         return Err(bad_request("The add log has no adds to compare.".to_owned()));
     }
@@ -113,6 +113,9 @@ fn own_lane(record: &KeyRecord) -> LaneSpec {
         (false, true, true) => LaneStrategy::ExtendReplace,
         (false, true, false) => LaneStrategy::Replace,
         (false, false, true) => LaneStrategy::Extend,
+        (false, false, false) if options.reschedule && is_available(record, LaneStrategy::Reschedule) => {
+            LaneStrategy::Reschedule
+        }
         (false, false, false) => LaneStrategy::Plain,
     };
     LaneSpec { delay_ms: millis(options.delay_ms), rules, ..LaneSpec::new(strategy, ttl_ms) }
@@ -124,6 +127,7 @@ fn is_available(record: &KeyRecord, strategy: LaneStrategy) -> bool {
         LaneStrategy::Plain | LaneStrategy::Ttl | LaneStrategy::Hash => Feature::Key,
         LaneStrategy::Extend | LaneStrategy::Replace | LaneStrategy::ExtendReplace => Feature::Replace,
         LaneStrategy::KeepLast | LaneStrategy::KeepLastReplace => Feature::KeepLast,
+        LaneStrategy::Reschedule => Feature::Reschedule,
     };
     let is_in_use = feature == Feature::Key && !record.query.job_id;
     (is_in_use || !record.library.lacks(feature))

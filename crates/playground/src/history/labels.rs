@@ -112,11 +112,13 @@ fn field_labels(payloads: &[&RecordedPayload], reserved: &HashSet<String>) -> Op
     })
 }
 
-fn collect_pointers(value: &Value, pointer: String, found: &mut Vec<String>) {
+pub fn collect_pointers(value: &Value, pointer: String, found: &mut Vec<String>) {
     match value {
         _ if found.len() == FIELDS_MAX => {}
         Value::Object(fields) => {
-            fields.iter().for_each(|(name, value)| collect_pointers(value, format!("{pointer}/{name}"), found))
+            for (name, value) in fields {
+                collect_pointers(value, format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1")), found);
+            }
         }
         Value::Array(items) => items
             .iter()

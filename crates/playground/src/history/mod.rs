@@ -1,8 +1,11 @@
-//! The real history of a key or job ID: as a lane for the drawers, and as a scenario that compares it with other options.
+//! The real history of a key or job ID: as a list of events for the drawers, and as a scenario that compares it with other options.
 
 mod compare;
 mod conclusions;
+mod events;
+mod groups;
 mod labels;
+mod quoted_field;
 mod record;
 mod script;
 mod spans;
@@ -26,6 +29,16 @@ const EDITED: &str = "A job's payload was edited after its add, and this history
 
 #[must_use]
 pub fn view(record: &KeyRecord) -> KeyHistory {
+    let history = lane(record);
+    KeyHistory {
+        summary: groups::summary(record, &history, lacks_runs(record, &history)),
+        events: groups::group(&events::list(record, &history), record.query.seq),
+        ..history
+    }
+}
+
+/// Returns the history without its list of events.
+fn lane(record: &KeyRecord) -> KeyHistory {
     let versions = Versions::new(record);
     let first_add = record.adds.first().map_or(record.now, |add| add.add.at);
     let start = record.jobs.iter().map(|job| job.created_at).fold(first_add, i64::min);
@@ -62,6 +75,8 @@ pub fn view(record: &KeyRecord) -> KeyHistory {
         payloads: versions.labels.iter().map(Label::text).collect(),
         counts: format!("{}, {}", plural(adds.len() as u64, "add"), plural(jobs.len() as u64, "job")),
         result: String::new(),
+        summary: String::new(),
+        events: Vec::new(),
         notes: Vec::new(),
         adds,
         jobs,
@@ -141,7 +156,13 @@ fn result(record: &KeyRecord, history: &KeyHistory, labels: &[Label]) -> String 
         many => Some(format!("{} older jobs have not finished", count(many as u64))),
     };
     let edit = record.jobs.iter().any(|job| job.is_edited).then(|| EDITED.to_owned());
-    let sentences = [Some(ran), newest_job, older_jobs, later_adds(history, labels), edit];
+    let kept = history.jobs.last().map(|job| job.v);
+    let is_dropped = |add: &&HistoryAdd| matches!(add.add.chip, Chip::Returned | Chip::Extended);
+    let has_earlier = history.adds.iter().take_while(|add| Some(add.add.v) != kept).any(|add| is_dropped(&add));
+    let total = has_earlier.then(|| {
+        format!("In all, {} created no job", plural(history.adds.iter().filter(is_dropped).count() as u64, "add"))
+    });
+    let sentences = [Some(ran), newest_job, older_jobs, later_adds(history, labels), total, edit];
     let sentences: Vec<String> = sentences.into_iter().flatten().collect();
     format!("{}.", sentences.join(". "))
 }
@@ -180,12 +201,7 @@ fn notes(record: &KeyRecord, history: &KeyHistory) -> Vec<String> {
     let unknown = unknown_jobs(history) as u64;
     let without_payload = record.adds.iter().filter(|add| add.payload.is_none()).count() as u64;
     let notes = [
-        record
-            .jobs
-            .iter()
-            .any(|job| job.add.is_none())
-            .then(|| "The add that created the older job is not in the add log.".to_owned()),
-        (unknown > 0).then(|| format!("The outcome of {} is unknown.", plural(unknown, "job"))),
+        record.jobs.iter().any(|job| job.is_edited).then(|| format!("{EDITED}.")),
         (unknown == 0 && lacks_runs(record, history)).then(|| "Some attempts were not recorded.".to_owned()),
         (without_payload > 0).then(|| format!("The payload of {} is unknown.", plural(without_payload, "add"))),
     ];

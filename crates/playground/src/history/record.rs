@@ -1,6 +1,7 @@
 //! The facts about a key that a server supplies, in the same form for every library.
 
 use crate::limits::HISTORY_ADDS_MAX;
+use onceover_backend::record::Run;
 use onceover_backend::trace::{AddOptions, JobEvent, JobEventKind, KeyEnd, Library};
 use onceover_backend::{Add, Content, Job, JobState, System};
 use onceover_explain::api::request::KeyHistoryQuery;
@@ -36,6 +37,8 @@ pub struct RecordedAdd {
     pub payload: Option<RecordedPayload>,
     /// Whether the broker sent this add to turn a deferred one into a job.
     pub follows: bool,
+    /// The runs of the add's job, if the local broker has recorded them.
+    pub runs: Vec<Run>,
 }
 
 pub struct RecordedPayload {
@@ -54,6 +57,7 @@ pub struct RecordedJob {
     /// Whether `events` has every attempt.
     pub(super) is_traced: bool,
     pub(super) is_edited: bool,
+    pub(super) error: Option<String>,
     /// The indexes of the adds that the job deduplicated, deferred or rejected.
     pub(super) duplicates: Vec<usize>,
     /// The current state, if the job was read and exists.
@@ -201,6 +205,7 @@ fn find_jobs(adds: &[RecordedAdd]) -> Vec<RecordedJob> {
             released_at: time_of(JobEventKind::KeyReleased),
             is_traced: trace.is_none_or(|trace| !trace.is_truncated),
             is_edited: trace.is_some_and(|trace| trace.is_edited),
+            error: add.trace.end.as_ref().and_then(|end| end.error.clone()),
             events: events
                 .into_iter()
                 .filter(|event| !matches!(event.kind, JobEventKind::Created | JobEventKind::KeyReleased))
@@ -234,6 +239,7 @@ impl RecordedJob {
     /// Adds what the job's own record says, which covers only its last attempt.
     pub fn observe(&mut self, job: &Job) {
         (self.state, self.runs_at) = (Some(job.state), job.runs_at);
+        self.error = job.error.as_ref().map(|error| error.known_text().to_owned());
         if self.add.is_none() {
             self.created_at = job.added_at.map_or(self.created_at, |at| at.min(self.created_at));
         }

@@ -11,15 +11,16 @@ use super::timeline::{Snapshot, Timeline, event_times};
 use super::{describe, differences, producer};
 use crate::rule_set::RuleSetExt;
 use onceover_engine::Engine;
-use onceover_engine::api::command::Command;
+use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::api::effects::{Effects, Output};
 use onceover_engine::api::reply::{Delivered, Reply};
 use onceover_engine::api::worker_command::{Ack, Claim, Fail, Pull, Renewal};
 use onceover_engine::model::ids::{Generation, JobId, Origin};
 use onceover_engine::model::job::Job;
+use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::DedupWindow;
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_explain::api::scenario::{JobStep, LaneSpec, Recording, Scenario, WorkerAction, WorkerSpec};
+use onceover_explain::api::scenario::{JobStep, LaneSpec, LaneStrategy, Recording, Scenario, WorkerAction, WorkerSpec};
 use onceover_explain::api::view::{LaneView, PlayLine};
 use onceover_explain::text::words;
 use std::sync::Arc;
@@ -158,8 +159,23 @@ impl Lane {
         if !self.queues.iter().any(|existing| **existing == *queue) {
             self.queues.push(add.spec.queue.clone());
         }
+        let owner = self.engine.key(queue, key, now).and_then(|key| self.engine.job_by_generation(key.owner));
+        let delayed =
+            owner.filter(|job| self.engine.reported_state(job, now) == JobState::Delayed).map(|job| job.id.clone());
         self.handle(now, Command::Push { add, replay_of: None });
+        if self.spec.strategy == LaneStrategy::Reschedule
+            && let Some(id) = delayed
+        {
+            self.reschedule(now, id);
+        }
         self.finish_step(now);
+    }
+
+    fn reschedule(&mut self, now: Timestamp, id: JobId) {
+        let delay = Millis(i64::from(self.spec.delay_ms));
+        self.handle(now, Command::Job(JobCommand::ChangeDelay { claim: Claim { id, token: None }, delay }));
+        self.timeline
+            .explain_last_add(&format!("`reschedule` restarted the job's delay of {}.", words::duration(delay)));
     }
 
     /// Performs a manual worker action.

@@ -113,6 +113,8 @@ pub enum PlaygroundAction {
     Pause,
     /// Advances to the next event.
     Step,
+    /// Returns to the previous event of a script that has had no manual actions.
+    StepBack,
     Reset,
     Speed {
         /// 1, 2 or 5.

@@ -158,7 +158,7 @@ pub struct AddDetail {
     pub row: AddRow,
     /// The options as received, with their protocol names.
     pub asked: Vec<Named>,
-    /// The steps that led to the decision.
+    /// The explanation of the decision, for clients that list it as steps.
     pub steps: Vec<String>,
     /// The key before the add. Absent if the add had no key or the key was free.
     pub key_before: Option<KeySnapshot>,

@@ -20,6 +20,7 @@ pub mod playground;
 mod saved_connections;
 pub mod schedules;
 pub mod settings;
+mod story;
 pub mod system;
 pub mod webhooks;
 pub mod what_if;
@@ -63,6 +64,7 @@ pub use saved_connections::{
 };
 pub use schedules::{ScheduleRow, SchedulesView};
 pub use settings::{DataChoice, DataKind, SettingChange, SettingsView};
+pub use story::{StoryEvent, StoryEventKind};
 pub use system::{
     BrokerState, ClientProcess, ClientRole, ClientsView, ConfigureQueue, DedupWindow, Lease, NavCounts, Notice,
     Overview, ProtocolProblem, QueueConfig, QueueNoteKind, QueueRow, QueuesView, RedisPortView, WorkerRow,

@@ -2,7 +2,7 @@
 //!
 //! Times are milliseconds since the start of the run.
 
-use super::{Chip, JobState};
+use super::{Chip, JobState, StoryEvent};
 use crate::api::scenario::{LaneSpec, LaneStrategy, RuleSet, Scenario, ScriptStep};
 use onceover_engine::model::key::DecisionCode;
 use serde::{Deserialize, Serialize};
@@ -89,7 +89,7 @@ pub struct PlayRun {
     pub times: Option<Vec<i64>>,
 }
 
-/// What really happened to a key or job ID, in the form of a lane.
+/// What really happened to a key or job ID, as a list of events and in the form of a lane.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
@@ -108,6 +108,10 @@ pub struct KeyHistory {
     pub result: String,
     /// Such as `5 adds, 2 jobs`.
     pub counts: String,
+    /// Such as `10 adds, 1 run, 9 discarded`.
+    pub summary: String,
+    /// Oldest first.
+    pub events: Vec<StoryEvent>,
     /// What is unknown or left out.
     pub notes: Vec<String>,
 }

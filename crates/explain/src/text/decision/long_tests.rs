@@ -157,15 +157,15 @@ fn extended_replaced_transferred_and_deferred() {
     let table = [
         (
             held_key_record(Code::Extended, waiting, Some(12_400)),
-            "Extended: job …a1b2c3 (waiting) keeps the key. The remaining TTL was reset from 13s to 1m.",
+            "Extended: job …a1b2c3 (waiting) keeps the key `k`. The remaining TTL was reset from 13s to 1m.",
         ),
         (
             held_key_record(Code::Extended, waiting, Some(59_990)),
-            "Extended: job …a1b2c3 (waiting) keeps the key. The TTL was reset to 1m.",
+            "Extended: job …a1b2c3 (waiting) keeps the key `k`. The TTL was reset to 1m.",
         ),
         (
             held_key_record(Code::Extended, waiting, None),
-            "Extended: job …a1b2c3 (waiting) keeps the key. The key now has a TTL of 1m.",
+            "Extended: job …a1b2c3 (waiting) keeps the key `k`. The key now has a TTL of 1m.",
         ),
         (
             replaced,
@@ -232,7 +232,7 @@ fn a_prediction_does_not_use_the_past_tense_for_the_add() {
         ),
         (
             held_key_record(Code::Extended, waiting, Some(12_400)),
-            "Extended: job …a1b2c3 (waiting) keeps the key. The remaining TTL will be reset from 13s to 1m.",
+            "Extended: job …a1b2c3 (waiting) keeps the key `k`. The remaining TTL will be reset from 13s to 1m.",
         ),
         (
             held_key_record(Code::ExtendedNoTtl, waiting, None),
@@ -263,36 +263,6 @@ fn a_prediction_does_not_use_the_past_tense_for_the_add() {
         record.decision.job = None;
         assert_eq!(prediction(&record).text, text);
     }
-}
-
-#[test]
-fn steps_explain_the_decision() {
-    let both = with_spec(held_key_record(DecisionCode::Moved, Some(EngineJobState::Active), Some(41_000)), |spec| {
-        (spec.dedup.extend, spec.dedup.replace) = (true, true);
-    });
-    assert_eq!(
-        steps(&both),
-        [
-            "Key lookup: `k` was held by job …a1b2c3 (active), with 41s remaining.",
-            "Both `replace` and `extend` were set. `replace` takes precedence.",
-            "The owner was active. It kept running, and the key was transferred to the new job.",
-            "Job …d4e5f6 was created.",
-        ]
-    );
-    let by_id =
-        with_job_id(held_key_record(DecisionCode::ExistingJobId, Some(EngineJobState::Waiting), None), "order-1");
-    assert_eq!(
-        steps(&by_id),
-        [
-            "Job ID lookup: `order-1` was in use by an unfinished job (waiting).",
-            "The job ID takes precedence, so the key was not checked.",
-            "No job was created. The response contained the ID of job …d4e5f6.",
-        ]
-    );
-    assert_eq!(
-        steps(&record(decision(DecisionCode::Created))),
-        ["Key lookup: `k` was free.", "Job …d4e5f6 was created."]
-    );
 }
 
 #[test]

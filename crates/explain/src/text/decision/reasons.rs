@@ -1,6 +1,6 @@
 //! Says why an option had no effect, why a key or job ID was free again, and whether a duplicate was late.
 
-use crate::text::words::{code, duration, plural, remaining_time};
+use crate::text::words::{code, duration, plural};
 use onceover_backend::trace::{Expiry, Feature, KeyEnd, PreviousJob};
 use onceover_backend::{Add, Decision, JobState, System};
 use onceover_engine::time::Millis;
@@ -18,22 +18,15 @@ pub(super) fn was(state: JobState) -> &'static str {
     }
 }
 
-/// Formats the TTL that a key had at the time of the add.
-pub(super) fn ttl_left(add: &Add, key: Option<Expiry>) -> Option<String> {
-    let Expiry::At(end) = key? else { return None };
-    Some(remaining_time(Millis(end.saturating_sub(add.at))))
-}
-
 /// Returns the sentences that follow the name of a decision.
 pub(super) fn reasons(add: &Add) -> Vec<String> {
     if add.decision == Decision::Created {
         return why_free(add).into_iter().collect();
     }
-    let Some(state) = add.existing_state.filter(|_| add.is_dropped()) else { return Vec::new() };
-    let mut reasons = blocked_options(add);
-    if reasons.is_empty() && (state == JobState::Active || !state.is_unfinished()) {
-        reasons.push(format!("The job {}.", was(state)));
+    if add.existing_state.is_none() || !add.is_dropped() {
+        return Vec::new();
     }
+    let mut reasons = blocked_options(add);
     reasons.extend(is_rescheduled(add).then(|| "`reschedule` restarted the job's delay.".to_owned()));
     reasons.extend(idle_options(add));
     reasons
@@ -49,8 +42,7 @@ pub(super) fn is_rescheduled(add: &Add) -> bool {
 
 /// Explains the options of a BullMQ duplicate that did not apply to the state of its job.
 fn blocked_options(add: &Add) -> Vec<String> {
-    let (Some(library), Some(options), Some(state), Some(job)) =
-        (add.trace.library, &add.trace.options, add.existing_state, &add.job)
+    let (Some(library), Some(options), Some(state)) = (add.trace.library, &add.trace.options, add.existing_state)
     else {
         return Vec::new();
     };
@@ -80,13 +72,7 @@ fn blocked_options(add: &Add) -> Vec<String> {
     if names.is_empty() {
         return Vec::new();
     }
-    vec![format!(
-        "{} had no effect, because job {} {}. BullMQ {}.",
-        names.join(" and "),
-        code(job),
-        was(state),
-        rules.join(", and ")
-    )]
+    vec![format!("{} had no effect, because BullMQ {}.", names.join(" and "), rules.join(", and "))]
 }
 
 /// Explains the options that can have no effect in this combination or library, whatever the state of the job.
@@ -136,7 +122,7 @@ pub(super) fn idle_options(add: &Add) -> Vec<String> {
 }
 
 /// Says why an add created a job although an earlier job had its key or ID.
-pub(super) fn why_free(add: &Add) -> Option<String> {
+fn why_free(add: &Add) -> Option<String> {
     if add.trace.key_before.is_some() {
         return Some("The key's owner no longer existed, so this add took over the key.".to_owned());
     }
@@ -170,11 +156,11 @@ pub(super) fn identity(add: &Add) -> &'static str {
 
 /// Says that an add is a late duplicate, or that the server cannot tell.
 pub fn late_note(add: &Add) -> Option<String> {
-    let (late, identity) = ("This add arrived after its job had started", identity(add));
+    let identity = identity(add);
     match (add.is_late(), add.existing_state) {
-        (Some(true), _) => Some(format!("{late}, and no job with this {identity} has started since.")),
+        (Some(true), _) => Some(format!("No job with this {identity} has started since this add.")),
         (None, Some(JobState::Active | JobState::Completed | JobState::Failed)) => Some(format!(
-            "{late}. The recorded events do not show whether a job with this {identity} has started since."
+            "The recorded events do not show whether a job with this {identity} has started since this add."
         )),
         (None, _) if add.is_dropped() => {
             Some("The recorded events do not show whether the job had already started.".to_owned())

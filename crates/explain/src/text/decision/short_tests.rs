@@ -91,9 +91,12 @@ fn deduplicated() {
         ),
         (
             held_key_record(Code::ExistingKey, Some(JobState::Active), None),
-            "Deduplicated: job …a1b2c3 (active) held this key, with no TTL.",
+            "Deduplicated: job …a1b2c3 held this key, and had already started.",
         ),
-        (by_id(Code::ExistingJobId, JobState::Active, "order-1"), "Deduplicated: an active job already had this ID."),
+        (
+            by_id(Code::ExistingJobId, JobState::Active, "order-1"),
+            "Deduplicated: the job with this ID had already started.",
+        ),
         (
             held_key_record(Code::ExistingHash, waiting, None),
             "Deduplicated: job …a1b2c3 (waiting) had the same payload hash.",
@@ -166,10 +169,10 @@ fn long_ids_and_names_leave_room_for_the_sentence() {
     returned.decision.owner.as_mut().unwrap().id = JobId::parse("order-2026-12-00010559");
     assert_eq!(
         short_sentence(&returned).text,
-        "Deduplicated: job `…2-00010559` (active) held this key, with 10m left."
+        "Deduplicated: job `…2-00010559` held this key, with 10m left, and had already started."
     );
     returned.decision.owner.as_mut().unwrap().id = JobId::parse("charge-ord_8884");
-    assert!(short_sentence(&returned).text.starts_with("Deduplicated: job `charge-ord_8884` (active)"));
+    assert!(short_sentence(&returned).text.starts_with("Deduplicated: job `charge-ord_8884` held"));
 
     let mut elsewhere =
         record(Decision { other_queue: Some("注文".repeat(40).into()), ..decision(Code::ExistingElsewhere) });

@@ -24,7 +24,7 @@ fn note(label: &str, text: String) -> Fact {
     Fact { warn: false, ..warning(label, text) }
 }
 
-/// Returns the note that replaces [`payload_discarded`] if only timestamps and trace IDs differ.
+/// Returns the note that replaces the warning about a discarded payload if only timestamps and trace IDs differ.
 pub fn incidental_difference(add: &Add) -> Option<Fact> {
     let fields = &add.trace.incidental_fields;
     let names = join_list(fields.iter().map(|path| code(path)), "and");

@@ -7,8 +7,8 @@ use crate::text::versions;
 use crate::text::words::{ago, capitalize, code, duration, plural};
 use onceover_backend::trace::Feature;
 use onceover_backend::{
-    AddKey, Blocker, Dedup, Doubt, JobState, Key, KeyKind, KeyOwner, MAX_WAIT_MS, Owner, Queue, QueueStatus, Retention,
-    StuckReason, System, decide_duplicate,
+    AddKey, Blocker, Dedup, Doubt, JobState, Key, KeyKind, KeyOwner, MAX_WAIT_MS, Owner, Queue, QueueName, QueueStatus,
+    Retention, StuckReason, System, decide_duplicate,
 };
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Millis;
@@ -44,6 +44,12 @@ pub fn explain_unused(text: &str, context: Context<'_>) -> String {
     format!("New jobs with key or job ID {text} are not blocked in {queue}. No job holds that key or ID.")
 }
 
+/// Returns the first sentence about a key that blocks adds.
+pub fn blocked_lead(key: &Key, queue: &QueueName) -> String {
+    let noun = if key.kind == KeyKind::Key { "key" } else { "job ID" };
+    format!("New jobs with {noun} {} are blocked in {}.", code(&key.key), code(&queue.short()))
+}
+
 pub fn explain(key: &Key, context: Context<'_>) -> String {
     let noun = if key.kind == KeyKind::Key { "key" } else { "job ID" };
     let (jobs, queue) = (format!("New jobs with {noun} {}", code(&key.key)), code(&context.queue.short()));
@@ -63,9 +69,9 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
         KeyKind::JobId => job_id_cause(key, owner, context),
     };
     let sentences = [
-        Some(format!("{jobs} are blocked in {queue}. {cause}")),
-        owner_age(key).or_else(|| due(key, owner)),
+        Some(format!("{} {cause}", blocked_lead(key, context.queue))),
         owner.blocked_by.as_ref().map(|blocker| blocked(key, blocker)),
+        owner_age(key).or_else(|| due(key, owner)),
         worker(key, owner, context.system).map(str::to_owned),
         (owner.stalls > 0 && owner.state != JobState::Completed).then(|| stalls_sentence(owner.stalls, owner.state)),
         context.owner_queue.and_then(|queue| queue_state(key, queue)),
@@ -188,6 +194,9 @@ fn job_id_cause(key: &Key, owner: &Owner, context: Context<'_>) -> String {
         }
         (JobState::Failed, _) => format!("{status} and is still stored. {ignores}"),
         (state, _) if !state.is_unfinished() => format!("{status}. {ignores}"),
+        (_, System::BullMq | System::Bull) if owner.blocked_by.is_some() => {
+            format!("{status}, and has its ID for as long as it exists.")
+        }
         (_, System::BullMq | System::Bull) => format!("{status}. The ID is in use for as long as the job exists."),
         _ if key.queue != *context.queue => format!(
             "{status} in queue {}. Job IDs are shared by all queues, and this one is in use until the job finishes.",

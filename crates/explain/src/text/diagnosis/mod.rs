@@ -51,9 +51,12 @@ pub fn diagnose(key: &Key, context: Context<'_>) -> Diagnosis {
     }
 }
 
-/// Shortens a diagnosis for the drawer, which shows the number of duplicates and the owner's ID separately. `names` are those of
+/// Shortens a diagnosis for the drawer, which shows the key, the number of duplicates and the owner's ID separately. `names` are those of
 /// the owner and of the child that blocks it. They replace the IDs, unless that would be ambiguous.
 pub fn shorten(diagnosis: &mut Diagnosis, key: &Key, names: Option<[&str; 2]>) {
+    if let Some(rest) = diagnosis.explanation.strip_prefix(&cause::blocked_lead(key, &key.queue)) {
+        diagnosis.explanation = rest.trim_start().to_owned();
+    }
     if let Some(count) = cause::duplicates(key) {
         diagnosis.explanation = diagnosis.explanation.replace(&format!(" {count}"), "");
     }

@@ -19,16 +19,19 @@ fn held(state: JobState, ttl_ms: Option<u64>) -> Add {
 #[test]
 fn a_duplicate_names_the_owner_and_the_remaining_time() {
     let texts = [
-        (add(Decision::ExistingKey), "Deduplicated: job `7` held `order-42`."),
-        (held(JobState::Waiting, None), "Deduplicated: job `7` (waiting) holds `order-42` until it finishes."),
+        (add(Decision::ExistingKey), "Deduplicated: job `7` held the key `order-42`."),
+        (held(JobState::Waiting, None), "Deduplicated: job `7` (waiting) holds the key `order-42` until it finishes."),
         (
             held(JobState::Completed, Some(41_000)),
-            "Deduplicated: job `7` (completed) holds `order-42`, which expires in 41s.",
+            "Deduplicated: job `7` (completed) holds the key `order-42`, which expires in 41s.",
         ),
-        (held(JobState::Gone, None), "Deduplicated: job `7` no longer exists but holds `order-42`. The key is stuck."),
+        (
+            held(JobState::Gone, None),
+            "Deduplicated: job `7` no longer exists but holds the key `order-42`. The key is stuck.",
+        ),
         (
             Add { postponed_until: Some(61_000), ..add(Decision::ExistingKey) },
-            "Deduplicated: job `7` holds `order-42`. The job was postponed by 1m.",
+            "Deduplicated: job `7` held the key `order-42`. The job was postponed by 1m.",
         ),
     ];
     for (add, text) in texts {
@@ -44,11 +47,11 @@ fn every_other_decision_has_its_sentence() {
             Add { schedule: Some("nightly".to_owned()), ..add(Decision::Created) },
             "Created job `7` from schedule `nightly`.",
         ),
-        (add(Decision::ExistingJobId), "Deduplicated: job `7` already exists."),
-        (add(Decision::Extended), "Extended: job `7` keeps `order-42`. The TTL was reset."),
+        (add(Decision::ExistingJobId), "Deduplicated: a job already had the ID `7`."),
+        (add(Decision::Extended), "Extended: job `7` kept the key `order-42`. The TTL was reset."),
         (
             Add { replaced_job: Some("6".to_owned()), ..add(Decision::Replaced) },
-            "Replaced job `6` with job `7`, which has the new payload.",
+            "Replaced: job `6` was removed. The new job, `7`, has the new payload.",
         ),
         (add(Decision::Deferred), "Deferred: job `7` was active, so this add was saved to run after it."),
         (

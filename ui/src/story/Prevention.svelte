@@ -1,0 +1,63 @@
+<!-- @component One way to prevent a problem, and the other ways on request. -->
+<script lang="ts">
+  import type { Prevention } from '../bindings/Prevention';
+  import type { Trial } from '../bindings/Trial';
+  import CopyButton from '../components/CopyButton.svelte';
+  import TryIt from '../composer/TryIt.svelte';
+  import Highlighted from '../controls/Highlighted.svelte';
+  import Brief from './Brief.svelte';
+  import { isUnfolded, setUnfolded } from './folds';
+
+  interface Props {
+    screen: string;
+    /** Best first. `code` can be empty. */
+    changes: Prevention[];
+    /** Absent if nothing can be replayed. */
+    ontry: ((trial: Trial | undefined) => void) | undefined;
+  }
+  let { screen, changes, ontry }: Props = $props();
+
+  const fold = $derived(`${screen}.otherOptions`);
+  const isOpen = $derived(isUnfolded(fold));
+</script>
+
+{#snippet tryIt(trial: Trial | undefined)}
+  {#if trial && ontry}<TryIt testid="{screen}.tryIt" run={() => ontry(trial)} />{/if}
+{/snippet}
+
+{#if changes[0]}
+  <section class="story-section">
+    <div class="story-head">
+      <h3 class="grow">Prevent it</h3>
+      {#if changes.length > 1}
+        <button
+          class="link"
+          type="button"
+          aria-expanded={isOpen}
+          data-testid={fold}
+          onclick={() => setUnfolded(fold, !isOpen)}>Other options</button
+        >
+      {:else if !changes[0].code}{@render tryIt(changes[0].trial)}{/if}
+    </div>
+    {#each changes as change, at (change.code)}
+      <div class="t2" class:gap={at > 0} hidden={at > 0 && !isOpen} data-testid="{screen}.prevention">
+        {#if change.code}
+          <div class="card hstack change">
+            <span class="mono grow"><Highlighted text={change.code} language="typescript" /></span>
+            {@render tryIt(change.trial)}
+            <CopyButton text={change.code} what="the change" />
+          </div>
+        {/if}
+        <Brief parts={{ [`${screen}.advice`]: change.text }} fold="{screen}.moreAdvice" />
+      </div>
+    {/each}
+  </section>
+{/if}
+
+<style>
+  .change {
+    margin-bottom: 6px;
+    padding: 2px var(--s1) 2px var(--s3);
+    overflow-wrap: anywhere;
+  }
+</style>
