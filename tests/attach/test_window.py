@@ -105,6 +105,7 @@ def test_watches_closely(window, redis, bullmq):
     for part in ('{"order": 4711}', "Deduplicated", "late"):
         expect(newest).to_contain_text(part, use_inner_text=True)
     newest.click()
+    window.click("adds.details")
     window.shows("adds.drawer", "127.0.0.1:")
     window.click("adds.closely.stop")
     until("it has ended", lambda: "cmd=monitor" not in redis("CLIENT", "LIST"))

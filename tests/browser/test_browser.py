@@ -33,7 +33,7 @@ def test_sentence_of_an_add(page):
     returned.click()
     expect_parts(page.at("adds.why"), "Deduplicated", first[-6:], "waiting", "order-1")
     expect(page.at("adds.why")).to_contain_text(re.compile(r"with (9m|10m|59\ds)"))
-    expect(page.at("adds.drawer").get_by_text(re.compile("Payload discarded"))).to_have_count(1)
+    expect(page.at("adds.drawer").get_by_text("payload discarded")).to_have_count(1)
     expect(page.at("adds.keyBefore")).to_have_count(0)
     page.at("adds.details").click()
     expect(page.at("adds.data")).to_contain_text('"order": 2')

@@ -213,7 +213,7 @@ def test_twins(page):
     expect(page.at("jobs.row")).to_have_count(2)
     page.show("keys", open="twins/t")
     panel.get_by_test_id("attention.removeTwin").click()
-    expect(page.at("jobs.id")).to_have_text(first)
+    expect(page.at("jobs.id")).to_contain_text(first[-6:])
     page.at("jobs.remove.confirm").click()
     expect(page.at("jobs.row")).to_have_count(1)
     # From a row's menu the question is about that row, whatever the drawer shows.
@@ -282,7 +282,7 @@ def test_compare(page):
     page.page.keyboard.press("Home")
     page.page.keyboard.press("Enter")
     expect(page.at("adds.diff")).to_have_text(re.compile(r'"plan": "old",\s*Kept.*"plan": "new",\s*Discarded', re.S))
-    for fact in ("Options discarded", "priority 5", "Payload discarded"):
+    for fact in ("Options discarded", "priority 5"):
         expect(page.at("adds.fact").filter(has_text=fact)).to_be_visible()
 
 

@@ -98,7 +98,7 @@ def test_rule_sets(play):
 
 
 def test_connected_to_bullmq(redis, bullmq, play):
-    """on a BullMQ connection, lanes use BullMQ's rules, jobs and adds give BullMQ code, and Add job sends a lane's add"""
+    """on a BullMQ connection, the chosen library stays, jobs and adds give BullMQ code, and Add job sends a lane's add"""
     page, at = play.page, play.page.get_by_test_id
     options = {"deduplication": {"id": "order-7", "ttl": 600_000}, "removeOnComplete": {"age": 60}}
     bullmq.ask("send", "bullmq5", "shop", "orders", options=options)
@@ -117,6 +117,8 @@ def test_connected_to_bullmq(redis, bullmq, play):
         shows(at("code.text"), f"port: {redis.port}", 'prefix: "shop"', "{ order: 42 }", 'id: "order-7"', "{ age: 60 }")
         at("code.dialog").get_by_role("button", name="Close").click()
     at("nav.playground").click()
+    expect(play.lane(1, "options")).to_have_text("bunqueue on Onceover")
+    choose(page, "playground.library", "bullmq")
     expect(play.lane(1, "options")).to_have_text("BullMQ")
     play.at("edit").click()
     play.choose(1, "use")
@@ -350,6 +352,8 @@ def test_presenting(play):
             play.at("present").click()
             expect(play.page.get_by_test_id("nav.adds")).to_have_count(0)
             until("full screen begins", lambda: play.page.evaluate("!!document.fullscreenElement"))
+            for _ in range(30):
+                play.press("PageDown")
         finish_animations(play.page)
         for part in (play.at("title"), *play.at("lane").all(), play.at("explanation").first):
             expect(part).to_be_in_viewport(ratio=0.99)

@@ -9,7 +9,7 @@
   import { supports } from '../lib/capabilities';
   import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
-  import { clock, middle, momentTitle, visible } from '../lib/format';
+  import { clock, momentTitle } from '../lib/format';
   import { hrefTo, jobLinks } from '../lib/links';
   import { ask, followPulse } from '../lib/live.svelte';
   import { isBullMq } from '../lib/queueId';
@@ -20,6 +20,7 @@
   import { tryOnAdd } from '../composer/replay';
   import Brief from '../story/Brief.svelte';
   import Fold from '../story/Fold.svelte';
+  import InQueue from '../story/InQueue.svelte';
   import Outcome from '../story/Outcome.svelte';
   import Prevention from '../story/Prevention.svelte';
   import AddDiff from './AddDiff.svelte';
@@ -62,10 +63,11 @@
 
 <Drawer label="Add {seq}" testid="adds" {onclose}>
   {#snippet title()}
-    {#if add}{add.row.name ? `Add ${middle(visible(add.row.name), 24)}` : 'Add'} at
+    {#if add}Add at
       <time class="num" title={momentTitle(add.row.at)}
         >{clock(add.row.at, add.now, settings.times === 'utc', true)}</time
-      >{:else}Add #{seq}{/if}
+      >
+      <InQueue queue={add.row.queue} />{:else}Add #{seq}{/if}
   {/snippet}
 
   {#if detail.gone}

@@ -22,6 +22,7 @@
   import Fold from '../story/Fold.svelte';
   import { isUnfolded, setUnfolded } from '../story/folds';
   import History from '../story/History.svelte';
+  import InQueue from '../story/InQueue.svelte';
   import Outcome from '../story/Outcome.svelte';
   import { historyOf } from './jobHistory';
   import ErrorCard from './ErrorCard.svelte';
@@ -106,7 +107,7 @@
           ><Ident text={shownId} max={name ? 20 : 72} strong /></span
         ></span
       >
-      <CopyButton text={shownId} what="the job ID" />
+      <CopyButton text={shownId} what="the job ID" /><InQueue queue={job?.row.queue} />
     </div>
   {/snippet}
 

@@ -21,6 +21,7 @@
   import { supports } from '../lib/capabilities';
   import Brief from '../story/Brief.svelte';
   import Fold from '../story/Fold.svelte';
+  import InQueue from '../story/InQueue.svelte';
   import Outcome from '../story/Outcome.svelte';
   import Prevention from '../story/Prevention.svelte';
   import AttentionCard from './AttentionCard.svelte';
@@ -133,7 +134,7 @@
         {isJobId ? 'Job ID' : key?.row.kind === 'hash' ? 'Payload hash' : 'Key'}
         <span class="subject"><Ident text={name.key} max={72} strong /></span>
       </span>
-      <CopyButton text={name.key} what="the {noun}" />
+      <CopyButton text={name.key} what="the {noun}" /><InQueue queue={key?.row.queue} />
     </div>
   {/snippet}
 

@@ -159,10 +159,11 @@ fn result(record: &KeyRecord, history: &KeyHistory, labels: &[Label]) -> String 
     let kept = history.jobs.last().map(|job| job.v);
     let is_dropped = |add: &&HistoryAdd| matches!(add.add.chip, Chip::Returned | Chip::Extended);
     let has_earlier = history.adds.iter().take_while(|add| Some(add.add.v) != kept).any(|add| is_dropped(&add));
-    let total = has_earlier.then(|| {
+    let later = later_adds(history, labels);
+    let total = (has_earlier && later.is_some()).then(|| {
         format!("In all, {} created no job", plural(history.adds.iter().filter(is_dropped).count() as u64, "add"))
     });
-    let sentences = [Some(ran), newest_job, older_jobs, later_adds(history, labels), total, edit];
+    let sentences = [Some(ran), newest_job, older_jobs, later, total, edit];
     let sentences: Vec<String> = sentences.into_iter().flatten().collect();
     format!("{}.", sentences.join(". "))
 }

@@ -10,6 +10,7 @@ use crate::text::key::blocking_holder;
 use crate::text::notes::{ROUNDING_ADVICE, field_or_payload, rule_not_applied};
 use crate::text::words::{Tense, chip, code, decision_code, duration, plural, visible, visible_sentence};
 
+use onceover_backend::trace::has_started;
 use onceover_backend::{Add, AddResult, Decision, Key, System, explain_rejection};
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::model::fault::Fault;
@@ -157,10 +158,10 @@ fn decision(add: &Add, is_short: bool) -> Explanation {
     }
 }
 
-/// Returns whether the key's current state also describes the add.
+/// Returns whether the key's current state says more than its state at the time of the add.
 fn is_current(add: &Add, held: &Key) -> bool {
     let state = held.owner.as_ref().map(|owner| owner.state);
-    held.is_stuck() || add.existing_state.is_none() || add.existing_state == state
+    held.is_stuck() || add.existing_state.is_none_or(|then| Some(then) == state && has_started(then) == Some(false))
 }
 
 /// Formats what the script of a BullMQ or Bull add returned to its client.
