@@ -50,6 +50,8 @@ def test_release_and_replay_takes_three_clicks(page):
     created = page.owner("mail", "user-42")
     same((page.wire.call("GetJob", id=created)["job"]["data"]["to"], state(page, owner)), ("new", "waiting"))
     expect(page.at("adds.since")).to_have_text(f"The key is now held by job …{created[-6:]}.")
+    expect(page.at("adds.why").locator("h2")).to_have_text("Deduplicated, and later replayed")
+    expect(page.at("timeline")).to_contain_text("A replay created job")
     page.at("adds.close").click()
     expect(page.at("adds.drawer")).to_have_count(0)
 

@@ -174,7 +174,7 @@ def test_payload_labels(broker):
             assert history_and_run(broker, f"q{index}")[0]["payloads"] == labels
 
 
-def compare_steps(tmp_path, steps, **options):
+def play_steps(tmp_path, steps, **options):
     """Plays a step every second: a number adds that payload, and `ACK` and `FAIL` end the newest attempt."""
     clock, active = FileClock(tmp_path / "clock", 1_800_000_000_000), []
     with Broker(env=clock.env) as broker, broker.connect() as wire:
@@ -187,7 +187,11 @@ def compare_steps(tmp_path, steps, **options):
             else:
                 wire.call(step, **active.pop())
             clock.set(clock.now_ms + 1_008)
-        history, played = history_and_run(broker, "docs")
+        return history_and_run(broker, "docs")
+
+
+def compare_steps(tmp_path, steps, **options):
+    history, played = play_steps(tmp_path, steps, **options)
     return history["result"], played["lanes"], " ".join(played["explanation"])
 
 
@@ -228,3 +232,14 @@ def test_a_debounce_key_expires_before_the_delay(broker):
             program.add("docs", KEY, {"v": v}, delay=60_000)
     lanes = history_and_run(broker, "docs@bullmq")[1]["scenario"]["lanes"]
     assert [(lane["ttlMs"], lane["delayMs"]) for lane in lanes if lane["strategy"] == "extendReplace"] == [(59_900, 60_000)]
+
+
+@pytest.mark.parametrize(("steps", "options", "texts"), [
+    ("1 PULL 2 FAIL PULL FAIL PULL ACK", {"maxAttempts": 3, "backoff": 10}, ["Created", "started", "An add was discarded", "ran 2 more times"]),
+    ("1 PULL 2 3", {"dedup": {"keepLastIfActive": True}}, ["Created", "started", "2 adds deferred", "is active, and the key is held"]),
+])
+def test_events_are_grouped(tmp_path, steps, options, texts):
+    history, _ = play_steps(tmp_path, steps, **options)
+    for event, text in zip(history["events"], texts, strict=True):
+        assert text in event["text"]
+    assert [event["detail"] for event in leaves(history["events"]) if "seq" in event][:2] == ["`v: 1`", "`v: 2`"]

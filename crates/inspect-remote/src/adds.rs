@@ -194,6 +194,12 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
     let state = job.as_ref().map_or(JobState::Gone, |job| job.state);
     let is_job_gone = add.job.is_some() && state == JobState::Gone;
     let since = Since { is_id_reused, ..crate::since::read(connection, seq, add, state).await? }.describe();
+    let is_replayed = match &connection.origin {
+        Origin::Local { broker, .. } => {
+            broker.view(move |core| core.add_log.is_replayed(seq)).await.map_err(broker_down)?
+        }
+        Origin::Remote => false,
+    };
     let recorded = connection.backend.load_add(add).await?;
     let refusal = replay::refusal(connection, recorded.as_ref().unwrap_or(add), job.as_ref()).await;
     let (data, owner_data, asked) = match recorded {
@@ -222,6 +228,7 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
         // A warning already describes a stuck key and its job.
         since: since.filter(|_| !is_stuck),
         is_job_gone,
+        is_replayed,
         steps: vec![row.why.clone()],
         row,
         asked,

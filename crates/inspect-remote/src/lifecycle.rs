@@ -18,6 +18,9 @@ pub(crate) fn lifecycle(detail: &BackendJob, options: &Value, now: i64) -> Vec<L
         vec![unrecorded_span(from, to)]
     } else if !detail.children.is_empty() {
         vec![span(from, to, ViewState::WaitingChildren, "Waiting for children")]
+    } else if ["de", "deduplication"].iter().any(|name| options[name]["reschedule"] == true) {
+        // A duplicate may have moved the due time.
+        vec![span(from, to, ViewState::Delayed, "Delayed, with `reschedule`")]
     } else if delay > 0 || (runs.is_empty() && job.state == JobState::Delayed) {
         split_at_due(span(from, to, ViewState::Delayed, "Delayed"), from.saturating_add(delay), now)
     } else {

@@ -42,16 +42,23 @@ pub(crate) fn create_function(
         for (position, index) in (-count..0).enumerate() {
             // SAFETY: Nothing has used the stack since mlua counted the arguments, so each index is valid. A string never moves or
             // changes, and the stack keeps it alive until this callback returns. `call` cannot keep the words for longer.
-            unsafe {
+            let is_word = unsafe {
                 match ffi::lua_type(state, index) {
                     ffi::LUA_TSTRING => {
                         let mut len = 0;
                         let start = ffi::lua_tolstring(state, index, &mut len);
                         words[position] = std::slice::from_raw_parts(start.cast(), len);
+                        true
                     }
-                    ffi::LUA_TNUMBER => numbers.push((position, format_double(ffi::lua_tonumber(state, index)))),
-                    _ => return call(lua, None),
+                    ffi::LUA_TNUMBER => {
+                        numbers.push((position, format_double(ffi::lua_tonumber(state, index))));
+                        true
+                    }
+                    _ => false,
                 }
+            };
+            if !is_word {
+                return call(lua, None);
             }
         }
         for (position, number) in &numbers {
@@ -59,4 +66,29 @@ pub(crate) fn create_function(
         }
         call(lua, Some(words))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_mixed_arguments_survive_a_garbage_collection() -> Result<()> {
+        let lua = Lua::new();
+        let join = create_function(&lua, |lua, words| {
+            lua.gc_collect()?;
+            lua.gc_collect()?;
+            words.map_or(Ok(Value::Nil), |words| lua.create_string(words.join(&b' ')).map(Value::String))
+        })?;
+        lua.globals().set("join", join)?;
+        for pairs in [1, SHORT_LEN / 2, SHORT_LEN] {
+            // Only the stack refers to the strings that `rep` creates.
+            let arguments = Vec::from_iter((1..=pairs).map(|n| format!("string.rep('x', {n}), {n}.5")));
+            let expected = Vec::from_iter((1..=pairs).map(|n| format!("{} {n}.5", "x".repeat(n))));
+            let joined: String = lua.load(format!("return join({})", arguments.join(", "))).eval()?;
+            assert_eq!(joined, expected.join(" "));
+        }
+        assert!(lua.load("return join('a', {}) == nil").eval::<bool>()?);
+        Ok(())
+    }
 }

@@ -80,7 +80,7 @@
     {@const canTry = add.can.some(({ action, allowed }) => action === 'replay' && allowed)}
     {@const isDiffComplete =
       isCompared && ((hasLog && !isBullMq(row.queue)) || (add.data?.complete && add.ownerData?.complete))}
-    <Outcome tone={toneOf(row)} icon={CHIPS[row.chip].icon} title={outcomeOf(row)} testid="adds.why">
+    <Outcome tone={toneOf(row)} icon={CHIPS[row.chip].icon} title={outcomeOf(row, add.isReplayed)} testid="adds.why">
       <Brief
         parts={{ 'adds.reason': row.reason, 'adds.late': late?.text, 'adds.since': add.since }}
         fold="adds.moreReason"
@@ -95,6 +95,7 @@
       prefer={['replay', 'replayFlow', 'showJob', 'showKey']}
       {row}
       can={add.can}
+      isHighlighted={!add.isReplayed}
     />
     <Prevention
       screen="adds"

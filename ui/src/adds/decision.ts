@@ -32,8 +32,9 @@ export function toneOf(row: AddRow): Tone {
 }
 
 /** Returns the heading of an add's drawer. */
-export function outcomeOf(row: AddRow): string {
+export function outcomeOf(row: AddRow, isReplayed = false): string {
   const decision = capitalized(CHIPS[row.chip].text);
+  if (isReplayed) return `${decision}, and later replayed`;
   if (hasFailed(row)) return `${decision}, but the job failed`;
   if (row.facts.some((fact) => fact.kind === 'payloadDiscarded')) return `${decision}, payload discarded`;
   return row.chip === 'returned' || row.chip === 'extended' ? `${decision}, no job created` : decision;

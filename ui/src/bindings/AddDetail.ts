@@ -46,4 +46,8 @@ since?: string,
 /**
  * Whether the job that `row` names no longer exists.
  */
-isJobGone?: boolean, };
+isJobGone?: boolean, 
+/**
+ * Whether a replay of this add has created a job. Only the local broker records this.
+ */
+isReplayed?: boolean, };

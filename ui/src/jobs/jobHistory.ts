@@ -3,6 +3,7 @@ import type { JobDetail } from '../bindings/JobDetail';
 import type { LifeSpan } from '../bindings/LifeSpan';
 import { timeSince } from '../lib/clock.svelte';
 import { count, plural, took, visible } from '../lib/format';
+import { here } from '../lib/places.svelte';
 import type { Row } from '../story/events';
 
 const RUN_KINDS: Partial<Record<LifeSpan['state'], Row['kind']>> = {
@@ -32,7 +33,7 @@ export function historyOf({ life, row, addSeq }: JobDetail): { summary: string; 
     runs += 1;
     const worker = span.worker ? `, worker \`${visible(span.worker).replaceAll('`', "'")}\`` : '';
     rows.push({
-      at: span.from,
+      at: kind === 'started' ? span.from : (span.to ?? span.from),
       kind,
       text: span.text,
       detail: `${isComplete ? `Run ${runs}, ` : ''}${lengthOf(span)}${worker}`,
@@ -41,6 +42,8 @@ export function historyOf({ life, row, addSeq }: JobDetail): { summary: string; 
   }
   if (row.removed) rows.push({ at: row.removed.at, kind: 'other', text: 'Removed' });
   const failed = life.filter((span) => span.state === 'failed').length;
-  const total = isComplete ? plural(runs, 'run') : plural(runs, 'recorded run');
-  return { summary: failed > 0 ? `${total}, ${count(failed)} failed` : total, rows };
+  const counts = [plural(runs, isComplete ? 'run' : 'recorded run')];
+  if (failed > 0) counts.push(`${count(failed)} unsuccessful`);
+  if (row.key?.absorbed) counts.push(`${here() ? 'at least ' : ''}${plural(row.key.absorbed, 'duplicate')}`);
+  return { summary: counts.join(', '), rows };
 }

@@ -103,6 +103,19 @@ impl AddEntry {
     }
 }
 
+impl AddLog {
+    /// Returns whether a replay of this add has created a job.
+    #[must_use]
+    pub fn is_replayed(&self, seq: u64) -> bool {
+        let replay_of = |entry: &AddEntry| match &entry.add {
+            LoggedAdd::Decided(record) => record.replay_of,
+            LoggedAdd::Scripted(add) => add.replay_of,
+            LoggedAdd::Invalid(_) => None,
+        };
+        self.after(seq).any(|entry| replay_of(entry) == Some(seq) && entry.to_add().is_created())
+    }
+}
+
 pub(crate) fn owner_state(owner: &ObservedOwner) -> JobState {
     owner.state.and_then(|state| JobState::parse(state.as_str())).unwrap_or(JobState::Gone)
 }

@@ -45,7 +45,8 @@ impl WarningFacts {
 
     /// Returns `None` for a code that is not one of [`NAMES`].
     pub fn alert(&self, code: KeyAlertCode, since: Option<i64>) -> Option<KeyAlert> {
-        let duplicates = format!("A waiting job holds this key, and {} deduplicated.", adds_were(self.deduplicated));
+        let duplicates =
+            format!("An unfinished job holds this key, and {} deduplicated.", adds_were(self.deduplicated));
         let (title, text) = match code {
             KeyAlertCode::NoWorker => ("The queue has no workers".to_owned(), duplicates.as_str()),
             KeyAlertCode::Paused => ("The queue is paused".to_owned(), duplicates.as_str()),

@@ -138,6 +138,7 @@ struct AddSnapshot {
     owner_data: Option<Payload>,
     since: Option<String>,
     is_job_gone: bool,
+    is_replayed: bool,
 }
 
 /// Copies an entry and its payloads. Runs on the core thread.
@@ -148,12 +149,21 @@ fn read_snapshot(core: &CoreView<'_>, seq: u64) -> Option<AddSnapshot> {
     let since = entry.decided().and_then(|record| since::changes(core, seq, record).describe());
     let job = entry.decided().and_then(|record| record.decision.generation);
     let is_job_gone = job.is_some_and(|job| core.engine.job_by_generation(job).is_none());
-    Some(AddSnapshot { revision: core.revision, now: core.now, entry, data, owner_data, since, is_job_gone })
+    Some(AddSnapshot {
+        revision: core.revision,
+        now: core.now,
+        entry,
+        data,
+        owner_data,
+        since,
+        is_job_gone,
+        is_replayed: core.add_log.is_replayed(seq),
+    })
 }
 
 /// Formats the detail view. Runs off the core thread.
 fn detail(snapshot: AddSnapshot) -> AddDetail {
-    let AddSnapshot { revision, now, entry, data, owner_data, since, is_job_gone } = snapshot;
+    let AddSnapshot { revision, now, entry, data, owner_data, since, is_job_gone, is_replayed } = snapshot;
     let row = row(&entry);
     let record = entry.decided();
     let (key_before, key_after) = record.map_or((None, None), decision::key_states);
@@ -168,6 +178,7 @@ fn detail(snapshot: AddSnapshot) -> AddDetail {
         asked,
         since,
         is_job_gone,
+        is_replayed,
         steps: vec![row.why.clone()],
         key_before,
         key_after,

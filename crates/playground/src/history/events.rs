@@ -2,6 +2,7 @@
 
 use super::quoted_field::QuotedField;
 use super::record::{KeyRecord, RecordedAdd, RecordedJob};
+use onceover_backend::Decision;
 use onceover_backend::record::RunOutcome;
 use onceover_backend::trace::{JobEvent, JobEventKind};
 use onceover_engine::model::ids::JobId;
@@ -30,8 +31,8 @@ struct Lister<'a> {
 
 pub fn list(record: &KeyRecord, history: &KeyHistory) -> Vec<Entry> {
     let mut lister = Lister { record, history, field: QuotedField::find(record), entries: Vec::new() };
-    for add in &record.adds {
-        lister.add(add);
+    for index in 0..record.adds.len() {
+        lister.add(index);
     }
     for (index, job) in record.jobs.iter().enumerate() {
         lister.creation(job);
@@ -67,12 +68,17 @@ impl Lister<'_> {
         if self.record.query.job_id { "the ID" } else { "the key" }
     }
 
-    fn add(&mut self, recorded: &RecordedAdd) {
+    fn add(&mut self, index: usize) {
+        let recorded = &self.record.adds[index];
         let add = &recorded.add;
         let job = add.job.as_deref().map_or_else(|| "a job".to_owned(), |id| self.name(id));
         let is_selected = self.record.query.seq == Some(recorded.row.seq);
-        let who = if is_selected { "this add" } else { "an add" };
-        let by = if is_selected { "this add " } else { "" };
+        let who = match recorded.row.replay_of {
+            _ if is_selected => "this add",
+            Some(_) => "a replay",
+            None => "an add",
+        };
+        let by = if is_selected || recorded.row.replay_of.is_some() { format!("{who} ") } else { String::new() };
         let outcome = if is_discarded(recorded) { "discarded" } else { "deduplicated" };
         let (kind, text) = match recorded.row.chip {
             Chip::Created if recorded.follows => (Kind::Created, format!("the deferred add became {job}")),
@@ -84,6 +90,9 @@ impl Lister<'_> {
             }
             Chip::Returned => (Kind::Duplicate, format!("{who} was {outcome}")),
             Chip::Extended => (Kind::Duplicate, format!("{who} was {outcome}, and reset the TTL")),
+            Chip::Held if self.is_overwritten(index) => {
+                (Kind::Deferred, format!("{who} was deferred, and then overwritten by a later add"))
+            }
             Chip::Held => (Kind::Deferred, format!("{who} was deferred")),
             Chip::Rejected => (Kind::Rejected, format!("{who} was rejected")),
             Chip::Unknown => {
@@ -95,6 +104,11 @@ impl Lister<'_> {
         entry.is_discarded = is_discarded(recorded);
         entry.event.detail = detail;
         entry.event.seq = Some(recorded.row.seq);
+    }
+
+    fn is_overwritten(&self, deferred: usize) -> bool {
+        let next = self.record.adds[deferred + 1..].iter().find(|later| later.row.chip == Chip::Held);
+        next.is_some_and(|next| next.add.decision == Decision::DeferredUpdated)
     }
 
     /// Lists the creation of a job, unless an add already tells it.
@@ -156,7 +170,7 @@ impl Lister<'_> {
                 (Kind::Failed, format!("a run of {name} failed"), run.and_then(|run| run.error.clone()))
             }
             Some(RunOutcome::Stalled | RunOutcome::Disconnected) => {
-                (Kind::Interrupted, format!("{name} lost its worker"), None)
+                (Kind::Interrupted, format!("{name} returned to the queue after losing its worker"), None)
             }
             Some(RunOutcome::Requeued) => (Kind::Interrupted, format!("{name} returned to the queue"), None),
             _ => (Kind::Interrupted, format!("a run of {name} ended without completing"), None),

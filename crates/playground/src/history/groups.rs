@@ -5,6 +5,7 @@ use super::record::KeyRecord;
 use onceover_engine::time::Millis;
 use onceover_explain::api::view::{Chip, JobState, KeyHistory, LaneEnding, StoryEvent, StoryEventKind as Kind};
 use onceover_explain::text::words::{capitalize, count, duration, plural};
+use std::collections::HashSet;
 
 /// Merges consecutive adds with the same decision, and consecutive runs of one job. The `selected` add stays on its own.
 pub fn group(entries: &[Entry], selected: Option<u64>) -> Vec<StoryEvent> {
@@ -15,9 +16,11 @@ pub fn group(entries: &[Entry], selected: Option<u64>) -> Vec<StoryEvent> {
             || (is_other_add(first) && is_other_add(second) && first.event.kind == second.event.kind)
     };
     let mut events = Vec::new();
+    let mut started = HashSet::new();
     for repeats in entries.chunk_by(is_repeat) {
+        let is_continued = repeats[0].job.as_ref().is_some_and(|(job, _)| !started.insert(*job));
         let members: Vec<StoryEvent> = repeats.iter().map(|entry| entry.event.clone()).collect();
-        match describe(repeats) {
+        match describe(repeats, is_continued) {
             Some(group) => events.push(StoryEvent { at: members[0].at, events: members, ..group }),
             None => events.extend(members),
         }
@@ -25,8 +28,8 @@ pub fn group(entries: &[Entry], selected: Option<u64>) -> Vec<StoryEvent> {
     events
 }
 
-/// Returns `None` if the events are clearer on their own.
-fn describe(repeats: &[Entry]) -> Option<StoryEvent> {
+/// Returns `None` if the events are clearer on their own. `is_continued` means that the job had run before.
+fn describe(repeats: &[Entry], is_continued: bool) -> Option<StoryEvent> {
     let [first, .., last] = repeats else { return None };
     let period = duration(Millis(last.event.at? - first.event.at?));
     let kind = last.event.kind;
@@ -36,14 +39,18 @@ fn describe(repeats: &[Entry]) -> Option<StoryEvent> {
             return None;
         }
         let failures = repeats.iter().filter(|entry| entry.event.kind == Kind::Failed);
-        let detail = failures.clone().next_back().and_then(|entry| entry.event.detail.clone());
+        let detail = failures
+            .clone()
+            .next_back()
+            .and_then(|entry| Some(format!("Last error: {}", entry.event.detail.as_ref()?)));
         let (kind, end) = match kind {
             Kind::Completed => (kind, ", and completed"),
             Kind::Failed => (kind, ", and failed"),
             _ if failures.count() > 0 => (Kind::Failed, ""),
             _ => (Kind::Interrupted, ""),
         };
-        let text = capitalize(&format!("{name} ran {} times in {period}{end}", count(runs)));
+        let more = if is_continued { " more" } else { "" };
+        let text = capitalize(&format!("{name} ran {}{more} times in {period}{end}", count(runs)));
         return Some(StoryEvent { kind, text, detail, ..StoryEvent::default() });
     }
     let total = count(repeats.len() as u64);

@@ -186,6 +186,10 @@ pub struct AddDetail {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub is_job_gone: bool,
+    /// Whether a replay of this add has created a job. Only the local broker records this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub is_replayed: bool,
 }
 
 /// The state of a key at one point in time.
