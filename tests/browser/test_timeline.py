@@ -45,7 +45,7 @@ def test_a_stuck_job_id(page, local):
     page.page.reload()
     expect(page.at("keys.holds")).to_be_visible()
     local.call("remove", "invoices", id="invoice-1")
-    expect(page.at("keys.gone")).to_contain_text("Not blocked")
+    expect(page.at("keys.gone")).to_contain_text("Not held")
     expect(page.at("keys.drawer")).not_to_contain_text("Stuck")
 
 

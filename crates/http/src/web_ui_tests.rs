@@ -29,7 +29,7 @@ impl Fixture {
         let rest = Rest::new(Arc::clone(&guard), onceover_inspect::LocalServer::new(broker.handle()), rules);
         let inspector = Inspector::new(onceover_inspect::LocalServer::new(broker.handle()));
         let read_only_inspector = inspector.clone().with_settings(Settings::transient(true));
-        let server = WebUi { guard, inspector, read_only_inspector, broker: broker.handle(), files: &[] };
+        let server = WebUi { guard, inspector, read_only_inspector, broker: broker.handle(), files: |_| None };
         Fixture { router: router(Arc::new(server), Arc::new(rest)), token, _folder: folder, _broker: broker }
     }
 

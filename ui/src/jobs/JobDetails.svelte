@@ -26,7 +26,7 @@
   import Outcome from '../story/Outcome.svelte';
   import { historyOf } from './jobHistory';
   import ErrorCard from './ErrorCard.svelte';
-  import FlowTree from './FlowTree.svelte';
+
   import { JOB_ACTIONS, editing, jobName } from './jobActions.svelte';
   import { jobChangeAction, previewJobChange } from './jobChanges';
   import JobEditor from './JobEditor.svelte';
@@ -175,9 +175,13 @@
           {@render large('progress', 'Progress', 'the progress')}
         </section>
         {#if job.inFlow}
-          <Fold testid="jobs.flowTree" label="Flow"
-            >{#if isUnfolded('jobs.flowTree')}<FlowTree {id} />{/if}</Fold
-          >
+          <Fold testid="jobs.flowTree" label="Flow">
+            {#if isUnfolded('jobs.flowTree')}
+              {#await import('./FlowTree.svelte') then { default: FlowTree }}<FlowTree {id} />{:catch}<p class="t2">
+                  Could not load the flow. Reload the page.
+                </p>{/await}
+            {/if}
+          </Fold>
         {/if}
         {#if job.errors.some((other) => other !== error)}
           <Fold testid="jobs.errors" label="Errors ({job.errors.length})">

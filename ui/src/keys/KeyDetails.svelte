@@ -139,7 +139,7 @@
   {/snippet}
 
   {#if detail.gone}
-    <Outcome tone="ok" icon="unlock" title="Not blocked" testid="keys.gone">
+    <Outcome tone="gray" icon="unlock" title="Not held" testid="keys.gone">
       <p role="status">This {noun} is no longer held. The next add with this {noun} creates a job.</p>
     </Outcome>
   {:else if detail.error}

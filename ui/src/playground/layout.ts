@@ -422,7 +422,7 @@ export function jobText(job: LaneJob, t: number, payloads: string[] = [], time =
 /** Describes how long a key is held. `retained` marks a job ID that stays in use after its job has finished. */
 export function keyText(key: LaneKey, payloads: string[] = [], retained = false, time = seconds): string {
   const held = `Key \`${key.key}\` in ${visible(key.queue)}: held by ${payloadName(payloads, key.v)} from ${time(key.from)}`;
-  const to = key.to === null ? '' : ` to ${time(key.to)}${key.isEndUnknown ? ' or later' : ''}`;
+  const to = key.to === null ? '' : ` to ${time(key.to)}`;
   const release = retained || key.ownerEnded !== null ? ' until the job is removed' : ' until the job finishes';
   const window = key.until === null ? release : ` until its TTL expires at ${time(key.until)}`;
   const idle = key.ownerEnded === null ? '' : `, even though the job finished at ${time(key.ownerEnded)}`;
