@@ -188,7 +188,7 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
             .map(|detail| detail.job),
         None => None,
     };
-    let added_at = job.as_ref().and_then(|job| job.added_at).filter(|_| !connection.origin.is_local());
+    let added_at = if connection.origin.is_local() { None } else { job.as_ref().and_then(|job| job.added_at) };
     let is_id_reused = is_id_reused || added_at > Some(add.at.saturating_add(CLOCK_SKEW_MAX_MS));
     let job = job.filter(|_| !is_id_reused);
     let state = job.as_ref().map_or(JobState::Gone, |job| job.state);

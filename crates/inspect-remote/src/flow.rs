@@ -22,7 +22,8 @@ pub async fn view(connection: &Connection, name: &str) -> Result<FlowView, ApiEr
         let Some(parent) = read_related(connection, parent).await? else { break };
         root = parent;
     }
-    let (mut tree, mut is_complete) = (Tree::new(REMOTE_FLOW_JOBS_MAX), !root.has_more_children);
+    let mut tree = Tree::new(REMOTE_FLOW_JOBS_MAX);
+    let mut is_complete = !root.has_more_children;
     let mut removed = BTreeMap::new();
     root.children.extend(removed_children(connection, &root, &mut removed).await?);
     add_node(connection, &mut tree, root);
@@ -94,9 +95,11 @@ async fn read_related(connection: &Connection, name: &str) -> Result<Option<JobD
 }
 
 fn add_node(connection: &Connection, tree: &mut Tree<String>, detail: JobDetail) {
-    let (mut cache, job) = (connection.cache(), &detail.job);
+    let mut cache = connection.cache();
+    let job = &detail.job;
     cache.names.register(&job.queue);
-    let (queue, state) = (&*connection.origin.ids().queue(&job.queue), backend_state_view(job.state));
+    let queue = &*connection.origin.ids().queue(&job.queue);
+    let state = backend_state_view(job.state);
     let may_fail = state == JobState::Failed && detail.may_fail;
     let error = job.error.as_ref().map(text_or_size);
     let name = if job.removed_at.is_some() { format!("{} (removed)", job.name) } else { job.name.clone() };

@@ -3,7 +3,6 @@
   import type { AddDetail } from '../bindings/AddDetail';
   import type { KeySnapshot } from '../bindings/KeySnapshot';
   import Ident from '../components/Ident.svelte';
-  import QueueName from '../components/QueueName.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { isBullMq } from '../lib/queueId';
   import { brokerNow } from '../lib/clock.svelte';
@@ -40,10 +39,6 @@
 {/snippet}
 
 <dl class="facts-list">
-  {#if row.queue}
-    <dt>Queue</dt>
-    <dd><a href={hrefTo('jobs', { queue: row.queue })}><QueueName id={row.queue} /></a></dd>
-  {/if}
   {#if row.name}
     <dt>Job name</dt>
     <dd>{visible(row.name)}</dd>

@@ -4,12 +4,10 @@
   import type { Relative } from '../bindings/Relative';
   import Ident from '../components/Ident.svelte';
   import Moment from '../components/Moment.svelte';
-  import QueueName from '../components/QueueName.svelte';
   import Sentence from '../components/Sentence.svelte';
   import TimeLeft from '../components/TimeLeft.svelte';
   import WordMark from '../components/WordMark.svelte';
   import { capitalized, plural, span, visible } from '../lib/format';
-  import { hrefTo } from '../lib/links';
   import { here } from '../lib/places.svelte';
   import { go, joinKey } from '../lib/route.svelte';
   import { STATES, strategyName } from '../lib/words';
@@ -74,8 +72,6 @@
 {/if}
 {#if row.holder || family.note || family.parent || family.children.length > 0}<hr />{/if}
 <dl class="facts-list">
-  <dt>Queue</dt>
-  <dd><a href={hrefTo('jobs', { queue: row.queue })}><QueueName id={row.queue} /></a></dd>
   {#if row.name}<dt>Job name</dt>
     <dd>{visible(row.name)}</dd>{/if}
   {#if row.key && row.removed}<dt>Key</dt>

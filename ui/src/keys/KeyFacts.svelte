@@ -4,7 +4,6 @@
   import type { KeyDetail } from '../bindings/KeyDetail';
   import Ident from '../components/Ident.svelte';
   import Moment from '../components/Moment.svelte';
-  import QueueName from '../components/QueueName.svelte';
   import TimeLeft from '../components/TimeLeft.svelte';
   import Highlighted from '../controls/Highlighted.svelte';
   import { brokerNow, second } from '../lib/clock.svelte';
@@ -32,8 +31,6 @@
 </script>
 
 <dl class="facts-list" data-testid="keys.holds" data-owner={row.ownerId} data-generation={row.generation}>
-  <dt>Queue</dt>
-  <dd><a href={hrefTo('jobs', { queue: row.queue })}><QueueName id={row.queue} /></a></dd>
   <dt>Owner</dt>
   <dd>
     {#if row.ownerId === ''}None

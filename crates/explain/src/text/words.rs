@@ -50,7 +50,8 @@ pub fn elide_middle(text: &str) -> Option<String> {
     keep_ends(text, END_CHARS)
 }
 
-fn keep_ends(text: &str, chars: usize) -> Option<String> {
+/// Keeps `chars` characters at each end of a text. Returns `None` if that leaves nothing out.
+pub fn keep_ends(text: &str, chars: usize) -> Option<String> {
     // A character takes at least one byte, so the characters of most texts need not be counted.
     if text.len() <= 2 * chars {
         return None;

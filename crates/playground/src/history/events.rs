@@ -132,7 +132,7 @@ impl Lister<'_> {
     fn runs(&mut self, index: usize, job: &RecordedJob) {
         let name = self.name(&job.id);
         let key = &self.history.keys[index];
-        let next_add = self.record.jobs.get(index + 1).and_then(|next| next.add).map(|add| &self.record.adds[add]);
+        let next_add = self.record.next_creator(index);
         let is_replaced = next_add.is_some_and(|next| next.add.replaced_job.as_ref() == Some(&job.id));
         let mut at = job.created_at;
         let mut is_finished = false;
@@ -190,7 +190,7 @@ impl Lister<'_> {
             self.push(start + end.t, number, Kind::Unknown, &text);
         }
         let Some(to) = key.to else { return };
-        let next_add = self.record.jobs.get(index + 1).and_then(|next| next.add).map(|add| &self.record.adds[add]);
+        let next_add = self.record.next_creator(index);
         let is_taken = next_add.is_some_and(|next| next.row.chip != Chip::Created && next.add.at <= start + to);
         let ends_with_job = bar.end.as_ref().is_some_and(|end| end.t == to)
             || job.events.last().is_some_and(|event| event.at == start + to);

@@ -3,13 +3,13 @@
 use super::labels::collect_pointers;
 use super::record::{KeyRecord, RecordedAdd};
 use onceover_backend::incidental::is_incidental;
-use onceover_explain::text::words::code;
+use onceover_explain::text::words::{code, keep_ends};
 use serde_json::Value;
 use std::collections::HashSet;
 
 /// The distinct payloads that are compared.
 const PAYLOADS_MAX: usize = 20;
-const VALUE_CHARS_MAX: usize = 36;
+const VALUE_END_CHARS: usize = 18;
 
 /// A JSON pointer.
 pub struct QuotedField(String);
@@ -51,10 +51,6 @@ impl QuotedField {
 
 /// Keeps both ends of a long value, because related values often differ at one of them.
 fn shortened(value: &Value) -> String {
-    let characters: Vec<char> = value.to_string().chars().collect();
-    if characters.len() <= VALUE_CHARS_MAX {
-        return String::from_iter(characters);
-    }
-    let half = VALUE_CHARS_MAX / 2;
-    format!("{}…{}", String::from_iter(&characters[..half]), String::from_iter(&characters[characters.len() - half..]))
+    let text = value.to_string();
+    keep_ends(&text, VALUE_END_CHARS).unwrap_or(text)
 }

@@ -143,6 +143,11 @@ impl KeyRecord {
         }
     }
 
+    /// Returns the add that created the job after the one with this index.
+    pub(super) fn next_creator(&self, job: usize) -> Option<&RecordedAdd> {
+        Some(&self.adds[self.jobs.get(job + 1)?.add?])
+    }
+
     /// Says that adds are missing, if there is such a note.
     pub fn note_missing(&mut self, note: Option<String>) {
         self.is_partial |= note.is_some();

@@ -55,7 +55,9 @@ impl Describer<'_> {
 
     /// Describes a new job that has no key, a free key, or a key taken from a finished owner.
     fn created(&self, record: &AddRecord) -> Explanation {
-        let (add, created, key) = (&record.add, self.created_job(), self.key());
+        let add = &record.add;
+        let created = self.created_job();
+        let key = self.key();
         if let Some(before) = &record.key_before {
             let previous = self.id(&before.owner_id);
             let take = self.tense.pick("took", "will take");
@@ -91,7 +93,8 @@ impl Describer<'_> {
                 (_, true) => created,
             };
         }
-        let (has, does) = (self.tense.pick("had", "has"), self.tense.pick("did", "does"));
+        let has = self.tense.pick("had", "has");
+        let does = self.tense.pick("did", "does");
         match (&add.custom_id, add.rule_skipped(), self.is_short) {
             (Some(_), _, false) => {
                 Explanation::new("Created").because(format!("no unfinished job {has} {}.", self.custom_id()))
@@ -140,7 +143,8 @@ impl Describer<'_> {
             None => "was released".to_owned(),
         };
         if !self.is_short {
-            let (has, can) = (self.then("had", "has"), self.then("could", "can"));
+            let has = self.then("had", "has");
+            let can = self.then("could", "can");
             return Explanation::new("Created").because(format!(
                 "the key {} {loss}, but job {id} {has} not finished. Both jobs {can} run.",
                 self.key_text()
@@ -155,7 +159,9 @@ impl Describer<'_> {
     }
 
     fn created_under_dry_run(&self) -> Explanation {
-        let (created, rule, owner) = (self.created_job(), self.rule(), self.owner());
+        let created = self.created_job();
+        let rule = self.rule();
+        let owner = self.owner();
         match (self.is_short, self.tense) {
             (true, _) => created + format!(" (dry run): {rule} would treat this as a duplicate of {owner}."),
             (false, Tense::Past) => {
@@ -184,13 +190,15 @@ impl Describer<'_> {
     }
 
     fn in_other_queue(&self, record: &AddRecord) -> Explanation {
-        let (other, queue) = (record.decision.other_queue.as_deref(), self.queue(&record.add.spec.queue));
+        let other = record.decision.other_queue.as_deref();
+        let queue = self.queue(&record.add.spec.queue);
         let text = if self.is_short {
             let other = self.queue(other.unwrap_or("another queue"));
             Explanation::new("Deduplicated")
                 .because(format!("this job ID was in use in {other}. IDs are shared by all queues"))
         } else {
-            let (id, other) = (self.owner_id(), code(other.unwrap_or("another")));
+            let id = self.owner_id();
+            let other = code(other.unwrap_or("another"));
             let exists = self.then("existed", "exists");
             Explanation::new("Deduplicated")
                 .because(format!("job {id} already {exists} in queue {other}. Job IDs are shared by all queues"))
@@ -200,7 +208,9 @@ impl Describer<'_> {
     }
 
     fn not_extended(&self, record: &AddRecord) -> Explanation {
-        let (id, owner, holds) = (self.owner_id(), self.owner(), self.then("held", "holds"));
+        let id = self.owner_id();
+        let owner = self.owner();
+        let holds = self.then("held", "holds");
         let clause = if record.add.spec.dedup.keep_last {
             format!("{owner} {holds} the key. `extend` {} no effect with `keepLastIfActive`.", self.then("had", "has"))
         } else if self.is_short {
@@ -213,7 +223,8 @@ impl Describer<'_> {
     }
 
     fn transferred(&self, record: &AddRecord) -> Explanation {
-        let (key, owner) = (self.key(), self.owner_id());
+        let key = self.key();
+        let owner = self.owner_id();
         if self.tense == Tense::Future {
             return Explanation::new("Key transferred")
                 .because(format!("{key} will belong to the new job. Job {owner} is active and will keep running."));
@@ -229,19 +240,22 @@ impl Describer<'_> {
     }
 
     fn rejected_extend(&self, record: &AddRecord) -> Explanation {
-        let (has, is) = (self.tense.pick("had", "has"), self.tense.pick("was", "is"));
+        let has = self.tense.pick("had", "has");
+        let is = self.tense.pick("was", "is");
         let status = match state(record) {
             None => words::MISSING.to_owned(),
             Some(JobState::Active) => format!("{is} already running"),
             Some(state @ (JobState::Completed | JobState::Failed)) => format!("{has} already {}", state.as_str()),
             Some(state) => format!("{is} {}", state.as_str()),
         };
-        let (owner, ttl) = (self.owner_id(), self.ttl());
+        let owner = self.owner_id();
+        let ttl = self.ttl();
         if self.is_short {
             return Explanation::new("Rejected")
                 .because(format!("the key's owner, job {owner}, {status}. `extend` reset the TTL to {ttl} anyway."));
         }
-        let (was, reset) = (self.tense.pick("was", "will be"), self.tense.pick("reset", "will reset"));
+        let was = self.tense.pick("was", "will be");
+        let reset = self.tense.pick("reset", "will reset");
         Explanation::new("Rejected")
             .because(format!("the key {is} held by job {owner}, which {status}"))
             .then(format!("Although the add {was} rejected, `extend` {reset} the key's TTL to {ttl}."))

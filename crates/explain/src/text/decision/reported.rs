@@ -42,10 +42,14 @@ fn notes(add: &Add) -> String {
     let mut text = String::new();
     if add.has_lost_change() {
         text += " This add had a different payload, which was discarded.";
-    } else if let Some(fact) = super::warnings::incidental_difference(add).filter(|_| add.is_payload_discarded) {
+    } else if add.is_payload_discarded
+        && let Some(fact) = super::warnings::incidental_difference(add)
+    {
         text += &format!(" {}", fact.text);
     }
-    if let Some(fact) = super::warnings::overwritten(add).filter(|_| add.data.is_some()) {
+    if add.data.is_some()
+        && let Some(fact) = super::warnings::overwritten(add)
+    {
         text += &format!(" {}", fact.text);
     }
     // The broker's engine gives its own reasons.
@@ -53,7 +57,9 @@ fn notes(add: &Add) -> String {
         text.extend(reasons(add).iter().flat_map(|reason| [" ", reason]));
     }
     // The server's explanation already has this note.
-    if let Some(field) = add.missing_rule_field.as_deref().filter(|_| add.explanation.is_none()) {
+    if add.explanation.is_none()
+        && let Some(field) = add.missing_rule_field.as_deref()
+    {
         text += &format!(" {}", rule_not_applied(&SkipCause::Missing(field.into()), Tense::Past));
     }
     if let Some(field) = &add.rounded_field {
@@ -69,23 +75,27 @@ fn notes(add: &Add) -> String {
 pub fn full_sentence(add: &Add) -> String {
     let late = match add.is_late() {
         Some(true) => Some(format!("Late duplicate: no job with this {} has started since.", identity(add))),
-        _ => late_note(add).filter(|_| add.trace.library.is_some()),
+        _ if add.trace.library.is_some() => late_note(add),
+        _ => None,
     };
     let is_rejected = decision_code(&add.decision).map(chip) == Some(Chip::Rejected);
-    let id =
-        add.requested_id.as_deref().filter(|_| is_rejected).map(|id| format!("The requested job ID was {}.", code(id)));
+    let id = match &add.requested_id {
+        Some(id) if is_rejected => Some(format!("The requested job ID was {}.", code(id))),
+        _ => None,
+    };
     let notes = id.into_iter().chain(option_notes(add)).chain(late);
     notes.fold(remote_sentence(add), |text, note| format!("{text} {note}"))
 }
 
 fn option_notes(add: &Add) -> impl Iterator<Item = String> {
-    let unknown = unknown_options(add).filter(|_| add.explanation.is_none());
+    let unknown = if add.explanation.is_none() { unknown_options(add) } else { None };
     unknown.into_iter().chain(discarded_options(add).map(|fact| fact.text))
 }
 
 /// Describes one of the recent adds of a key. The newest gets advice, unless [`super::late_summary`] gives it.
 pub fn recent_sentence(add: &Add, is_newest: bool) -> String {
-    let advice = super::advice(add).filter(|_| is_newest && add.is_dropped() && add.is_late() == Some(false));
+    let needs_advice = is_newest && add.is_dropped() && add.is_late() == Some(false);
+    let advice = if needs_advice { super::advice(add) } else { None };
     let notes = option_notes(add).chain(advice);
     notes.fold(remote_sentence(add), |text, note| format!("{text} {note}"))
 }
