@@ -177,7 +177,7 @@ impl Finding {
                 format!("If the work should run again, remove the job, and set `removeOnComplete: true`.{once}")
             }
             Evidence::LostChange => {
-                "If the change matters, replay the add once the key is free. To keep such changes, use a key with `keepLastIfActive`.".to_owned()
+                "If the change matters, replay the add once the key is free. The add's drawer, or `why`, names the option that keeps such changes.".to_owned()
             }
             Evidence::QueuedCopies { has_same_key: true, .. } => {
                 "The jobs have the same key, but it expired or was released while the first one waited. Without a `ttl`, the key is held until its job finishes.".to_owned()
