@@ -120,6 +120,10 @@
     color: var(--text3);
     overflow-wrap: anywhere;
   }
+  .title :global(.pair) {
+    flex-wrap: wrap;
+    row-gap: 0;
+  }
   .content {
     flex: 1;
     min-height: 0;

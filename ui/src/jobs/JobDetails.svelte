@@ -32,7 +32,7 @@
   import JobEditor from './JobEditor.svelte';
   import JobFacts from './JobFacts.svelte';
   import JobLogs from './JobLogs.svelte';
-  import { stateWord, summarize, toneOfJob } from './jobSummary';
+  import { disconnectedAt, stateWord, summarize, toneOfJob } from './jobSummary';
   import { readJob } from './removed';
 
   let { id, onclose }: { id: string; onclose: () => void } = $props();
@@ -146,7 +146,7 @@
           prefer={isEditing ? [] : ['retryChild', 'retry', 'promote', 'return', 'edit', 'replay', 'replayFlow']}
           {row}
           can={job.can}
-          isHighlighted={row.state !== 'active' || !!(row.disconnectedAt ?? row.holder?.goneSince)}
+          isHighlighted={row.state !== 'active' || disconnectedAt(row) !== null}
         />
       {/if}
       {#key row.id}

@@ -42,7 +42,7 @@
     <dt>Worker</dt>
     <dd>
       <code>{visible(holder.name)}</code>{#if holder.goneSince !== null}<span class="warn gap-left"
-          >disconnected since <Moment at={holder.goneSince} log /></span
+          >{holder.client ? 'silent' : 'disconnected'} since <Moment at={holder.goneSince} log /></span
         >{/if}
     </dd>
     <dt>Client</dt>

@@ -15,6 +15,10 @@ export function stateWord(row: JobRow): (typeof STATES)['active'] {
   return { ...word, text: capitalized(word.text) };
 }
 
+/** Returns when the connection of an active job's worker closed. A worker that is only silent may still be running the job. */
+export const disconnectedAt = ({ disconnectedAt, holder }: JobRow): number | null =>
+  disconnectedAt ?? (holder?.client ? null : (holder?.goneSince ?? null));
+
 export function toneOfJob(row: JobRow): Tone {
   const color = stateWord(row).color;
   return color === 'text2' ? 'gray' : (color as Tone);
@@ -46,7 +50,9 @@ function describeState(row: JobRow): string {
     }
     case 'active': {
       const worker = row.holder ? `Worker ${visible(row.holder.name)}` : 'A worker';
-      const closedAt = row.disconnectedAt ?? row.holder?.goneSince ?? null;
+      if (row.holder?.client && row.holder.goneSince !== null)
+        return `${worker} is connected, but was last heard from${ago(row.holder.goneSince)}.`;
+      const closedAt = disconnectedAt(row);
       if (closedAt === null) return `${worker} started the job${ago(startedAt)}.`;
       const outlook = row.holder
         ? ''
