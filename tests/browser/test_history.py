@@ -251,6 +251,9 @@ def test_flow(clock, browser):
 def test_last_night(clock, browser):
     """after a restart the next morning, the Alerts panel leads to an outage's band, its queue depth and its jobs"""
     with World(clock, browser) as world:
+        # An alert's start is known only if a check came before it.
+        check_alerts(world.broker)
+        world.jump(10)
         for number in range(7):
             world.add("mail", data={"number": number})
         for _ in range(6):
