@@ -1,4 +1,4 @@
-"""Runs the shell commands of one page in order: `python -m docs.shell running|stopped COMMAND...`.
+"""Runs the shell commands of one page in order: `python -m docs.shell running|stopped PAGE COMMAND...`.
 
 The first argument is the state of the broker. test_commands.py starts this program in new network and mount namespaces, which
 apply to a whole process.
@@ -19,8 +19,8 @@ from pathlib import Path
 
 from attach.bunqueue_servers import MODULES
 from attach.servers import Program, Redis
-from kit.assertions import PATIENCE_S, same, until
-from kit.broker import NAMES, Broker, program
+from kit.assertions import PATIENCE_S, contains, same, until
+from kit.broker import NAMES, ROOT, Broker, program
 from kit.certificates import authority
 from kit.wire import Wire
 
@@ -28,6 +28,7 @@ from kit.wire import Wire
 BUNQUEUE = "127.0.0.2"
 HOSTS = f"127.0.0.1 localhost redis.example\n{BUNQUEUE} bunqueue.example\n"
 TOKEN = "SECRET"
+COMMAND_NOT_FOUND = 127
 QUERIES = {"keys", "adds", "jobs", "release", "retry", "promote", "remove", "replay", "mcp", "rule", "health", "queues", "add", "pause",
            "resume", "clean", "why", "check"}
 
@@ -43,8 +44,8 @@ def arguments(command):
 class Shell:
     """A terminal in a home folder that holds only the files that the examples mention. `bullmq` is None if they do not use Redis."""
 
-    def __init__(self, home, bullmq):
-        self.home, self.bullmq = home, bullmq
+    def __init__(self, home, bullmq, page):
+        self.home, self.bullmq, self.page = home, bullmq, page
         self.data = self.home / ".local/share/onceover"
         clean = {name: value for name, value in os.environ.items() if name not in [*NAMES, "XDG_DATA_HOME"] and "proxy" not in name.lower()}
         self.env = {**clean, "HOME": str(self.home), "PATH": os.path.dirname(os.path.abspath(program())) + os.pathsep + os.environ["PATH"]}
@@ -63,17 +64,22 @@ class Shell:
             assert code in (3, 4) and "in use" in output, (code, output)
         elif is_server:
             self.follow(command, lambda output: "listening on" in output)
+        elif name == "node" and not broker:
+            self.follow(command, lambda output: "ECONNREFUSED" in output)
         elif needs_broker and not broker:
             code, output = self.run(command)
-            assert code != 0 and output.strip() and "--help" not in output, (code, output)
+            assert code not in (0, COMMAND_NOT_FOUND) and output.strip() and "--help" not in output, (code, output)
         elif args[:1] == ["check"] and has_address:
             code, output = self.run(command)
             assert code == 3 and "stuck-key" in output, (code, output)
+            contains(output, *re.findall(r"^```text\n(error: stuck-key .*?)^```", self.page, re.MULTILINE | re.DOTALL))
         elif "--follow" in args or "-N" in args:
             self.follow(command, lambda output: self.add_job(broker) or "followed" in output)
         else:
             code, output = self.run(command, cwd=self.data if name == "sqlite3" else self.home)
             assert code == 0 and not re.search(r'"ok": ?false', output), (code, output)
+            if expected := command.partition("# prints: ")[2]:
+                same(output.strip(), expected)
 
     def run(self, command, cwd=None):
         done = subprocess.run(["bash", "-o", "pipefail", "-c", command], cwd=cwd or self.home, env=self.env, input="y\n", text=True,
@@ -154,10 +160,20 @@ def enter_namespace(folder):
     subprocess.run(["mount", "--bind", folder / "hosts", "/etc/hosts"], check=True)
 
 
-def prepare(folder, text, stack):
+def save_programs(home, page):
+    """Saves the BullMQ programs in a page's text under the names that the page gives them."""
+    (home / "node_modules").mkdir()
+    (home / "node_modules/bullmq").symlink_to(Path(ROOT, "tests/attach/npm/node_modules/bullmq6"))
+    for name, source in re.findall(r"`(\w+\.mjs)`:\n\n```mjs\n(.*?)^```", page, re.MULTILINE | re.DOTALL):
+        (home / name).write_text(source)
+
+
+def prepare(folder, page, text, stack):
     """Creates the files and starts the servers that the commands in `text` mention. Returns the shell."""
     home, bullmq = folder / "home", None
     home.mkdir()
+    if ".mjs" in text:
+        save_programs(home, page)
     if ".pem" in text:
         for source, target in zip(authority(folder, "example")[1:], ("cert.pem", "key.pem"), strict=True):
             shutil.copy(source, home / target)
@@ -172,14 +188,14 @@ def prepare(folder, text, stack):
         bullmq = Program(redis)
         stack.callback(bullmq.end)
         fill_redis(redis, bullmq)
-    return Shell(home, bullmq)
+    return Shell(home, bullmq, page)
 
 
-def main(state, *commands):
+def main(state, page, *commands):
     with contextlib.ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="onceover-docs-")))
         enter_namespace(folder)
-        shell = prepare(folder, "\n".join(commands), stack)
+        shell = prepare(folder, Path(page).read_text(), "\n".join(commands), stack)
         broker = stack.enter_context(Broker(data=str(shell.data), port=6789, ui_port=6790))
         with broker.connect() as wire:
             same(wire.call("PUSH", queue="emails", data={})["ok"], True)

@@ -20,6 +20,7 @@ from kit.broker import ROOT
 # Commands that this test cannot run, and why. Any other program that is not installed fails it.
 NOT_RUN = {
     "cargo": "compiles; `make check-install` runs `cargo install`",
+    "npm": "needs a registry; the programs use the BullMQ that the tests have installed",
     "podman": "needs a container engine",
     "systemctl": "needs systemd",
     "loginctl": "needs systemd",
@@ -59,7 +60,7 @@ def runnable(page):
 @pytest.mark.parametrize("page", [page for page in PAGES if runnable(page)], ids=lambda page: page.name)
 def test_page(page, state):
     """the commands of a page work with and without a running broker"""
-    command = ["unshare", "-mn" if os.geteuid() == 0 else "-rmn", sys.executable, "-m", "docs.shell", state, *runnable(page)]
+    command = ["unshare", "-mn" if os.geteuid() == 0 else "-rmn", sys.executable, "-m", "docs.shell", state, page, *runnable(page)]
     env = {**os.environ, "PYTHONPATH": os.path.join(ROOT, "tests"), "OUTER_MOUNT_NAMESPACE": os.readlink("/proc/self/ns/mnt")}
     with subprocess.Popen(command, env=env, stdin=subprocess.DEVNULL) as process:
         try:

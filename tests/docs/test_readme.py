@@ -6,16 +6,11 @@ import sys
 import pytest
 from readme import BUN, runs, runs_first_bullmq_job, runs_start_program, runs_typescript, rust_package, with_modules
 
-from kit.assertions import contains, same
+from kit.assertions import contains
 from kit.broker import ROOT
 from kit.client_source import BUILD_FOLDER
 
 START_SCRIPTS = {"typescript": ("start.ts", BUN), "python": ("start.py", sys.executable), "node": ("start.mjs", "node"), "http": ("start.sh", "sh")}
-
-
-def test_first_job(tmp_path):
-    """the first job of README.md"""
-    same(runs_typescript(tmp_path, "README.md"), "")
 
 
 def test_first_bullmq_job(tmp_path):

@@ -16,11 +16,11 @@ def call(*command, **options):
 
 
 def runs_readme_programs(program, folder, monkeypatch):
-    """Asserts that this `onceoverd` deduplicates the second add of the README's BullMQ and bunqueue programs."""
+    """Asserts that this `onceoverd` deduplicates the second add of the manual's first BullMQ and bunqueue programs."""
     monkeypatch.setenv("ONCEOVERD", str(program))
     runs_first_bullmq_job(folder / "bullmq")
     (folder / "bunqueue").mkdir()
-    runs_typescript(folder / "bunqueue", "README.md")
+    runs_typescript(folder / "bunqueue", "docs/clients.md")
 
 
 def shown_in_window(program, folder, monkeypatch):

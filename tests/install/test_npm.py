@@ -119,7 +119,7 @@ def test_examples(project):
 
     contains(project.call(command(EXAMPLES / "README.md", "node --test"), cwd=folder), "pass 5")
     failures = project.call(command(EXAMPLES / "README.md", "BUG=1"), cwd=folder, code=1)
-    [story] = blocks(Path(ROOT, "README.md"), "text")
+    [story] = [block for block in blocks(Path(ROOT, "README.md"), "text") if block.startswith("The test fails")]
     contains(failures.replace("bullmq-search/", ""), "pass 2", "fail 3", *map(str.strip, story.splitlines()))
     contains(project.call(command(EXAMPLES / "README.md", "bun test") + BUN_TIMEOUT, cwd=folder), " 7 pass", "across 2 files")
 
