@@ -142,7 +142,7 @@
     const ctrl = event.ctrlKey || event.metaKey;
     if (ctrl && event.key.toLowerCase() === 'k') palette = !palette;
     else if (ctrl && event.key === ',') go('settings');
-    else if (ctrl && event.key.toLowerCase() === 'o' && places.allowed) connect();
+    else if (ctrl && event.key.toLowerCase() === 'o' && (places.allowed || !places.loaded)) connect();
     else if (palette || shortcuts || composer.open || event.defaultPrevented || inDialog(event.target)) return;
     else if (event.key === 'Escape' && !isTyping(event.target) && route.place.params.open)
       setParams({ open: '' }, true);

@@ -47,16 +47,26 @@ export function showConnection(address: string, screen: Screen = 'keys'): void {
   else goAt(address, screen);
 }
 
+/** Runs a delayed switch, such as the one at startup, without closing a Connections dialog that the user has opened meanwhile. */
+function keepingEditor(switchConnection: () => void): void {
+  const { editor } = connectionDialogs;
+  switchConnection();
+  connectionDialogs.editor = editor;
+}
+
 /** Opens a connection and shows it. Rejects if that fails, unless the attempt was canceled or replaced by another. */
 export async function openConnection(
   address: string,
   credentials: Credentials = { password: null },
   screen?: Screen,
+  keepsEditor = false,
 ): Promise<void> {
   Object.assign(connecting, { address, failure: null });
   try {
     const opened = await theHost().rpc({ type: 'openPlace', address, ...credentials });
-    if (connecting.address === address) showConnection(opened.address, screen);
+    if (connecting.address !== address) return;
+    if (keepsEditor) keepingEditor(() => showConnection(opened.address, screen));
+    else showConnection(opened.address, screen);
   } catch (error) {
     if (connecting.address === address) throw error;
   } finally {
@@ -68,11 +78,12 @@ export async function openConnection(
 export async function connectTo(address: string, screen?: Screen): Promise<void> {
   if (connecting.address === address) return;
   try {
-    await openConnection(address, undefined, screen);
+    await openConnection(address, undefined, screen, true);
   } catch (error) {
     const message = messageOf(error);
     connecting.failure = { address, message, isSentinel: needsSentinelPassword(error) };
     if (needsPassword(error)) askForPassword(address);
+    else if (connectionDialogs.editor) toasts.error(message);
     // For the current address, the screen itself shows the failure.
     else if (address !== currentTarget()) editConnection(address, message);
   }
@@ -93,11 +104,13 @@ export async function startConnections(hasRoute: boolean): Promise<void> {
     const report = (error: unknown): void => toasts.error(`Cannot load the saved connections. ${messageOf(error)}`);
     await migrateSaved().catch(report);
     await loadSaved().catch(report);
+  } else {
+    connectionDialogs.editor = null;
   }
   places.loaded = true;
   if (!view?.asked) {
     const last = places.saved.find(({ id }) => id === lastConnection);
-    if (last && theHost().shell && !hasRoute) goAt(last.address, screen);
+    if (last && theHost().shell && !hasRoute) keepingEditor(() => goAt(last.address, screen));
     return;
   }
   // The web UI receives its startup server on every load, but a reload must keep the current view.

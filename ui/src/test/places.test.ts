@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import App from '../App.svelte';
 import type { SavedConnection } from '../bindings/SavedConnection';
 import type { ServerFields } from '../bindings/ServerFields';
+import { connectionDialogs } from '../connections/dialog.svelte';
 import { startConnections } from '../connections/open.svelte';
 import { live } from '../lib/live.svelte';
 import { allowChanges, isLookingOnly, lookOnly, places } from '../lib/places.svelte';
@@ -109,6 +110,28 @@ async function paste(address: string) {
   await screen.findByTestId('connect.concealed');
   return user;
 }
+
+/** Starts the app, and presses Ctrl+O before any request has returned. */
+function startWithShortcut() {
+  Object.assign(places, { allowed: false, loaded: false });
+  render(App);
+  dispatchEvent(new KeyboardEvent('keydown', { key: 'o', ctrlKey: true }));
+}
+
+it.each([null, ADDRESS])('opens the dialog for a Ctrl+O during startup, with the startup server %s', async (asked) => {
+  location.hash = '';
+  host.handlers.places = () => ({ asked, allowed: true });
+  startWithShortcut();
+  await waitFor(() => expect(route.place.at ?? null).toBe(asked));
+  expect(await screen.findByTestId('connect.address')).toBeTruthy();
+});
+
+it('ignores a Ctrl+O during startup if connecting is not allowed', async () => {
+  host.handlers.places = () => ({ asked: null, allowed: false });
+  startWithShortcut();
+  await waitFor(() => expect(places.loaded).toBe(true));
+  expect(connectionDialogs.editor).toBeNull();
+});
 
 it('keeps the old list in the browser until the host has stored it', async () => {
   localStorage.setItem('onceover.places', JSON.stringify([{ address: ADDRESS, title: '', production: false }, null]));
