@@ -85,6 +85,8 @@ def test_full_screen(play):
     for _ in range(30):
         play.page.keyboard.press("PageDown")
     expect(play.at("ran")).to_have_text(RESULTS)
+    # The results are final a few steps before the answer appears.
+    expect(play.at("explanation").first).to_be_visible()
     expect_lesson_in_view(play)
 
 

@@ -94,6 +94,8 @@ def test_a_retry(page, local):
     expect(page.at("timeline.event", kind="started")).to_have_count(2)
     page.page.get_by_role("button", name="Compare in Playground").click()
     expect(page.at("playground.ran")).to_have_text(["Ran twice"] * 3)
+    # After the click, the pointer can be on a job, whose description then replaces the legend.
+    page.at("playground.title").hover()
     expect(page.at("playground.legend")).to_contain_text("failed run")
 
 
