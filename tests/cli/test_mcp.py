@@ -84,3 +84,31 @@ def test_size(onceover_server, mcp):
     for is_ok, text in (mcp.call("show_job", queue="large", id=min(jobs)), mcp.call("show_job", queue="large", id="x" * 60_000)):
         assert len(json.dumps(text, ensure_ascii=False)) < 49_000, (is_ok, len(text))
     contains(succeeds(mcp, "show_job", queue="large", id=min(jobs)), "characters were cut", "onceoverd jobs")
+
+
+def exchange(mcp, line):
+    print(line, file=mcp.process.stdin, flush=True)
+    return json.loads(mcp.process.stdout.readline())
+
+
+def message(method, **fields):
+    return {"jsonrpc": "2.0", "method": method, **fields}
+
+
+def test_invalid_messages(mcp):
+    """each gets an error, and the session continues"""
+    too_long = json.dumps(message("ping", id="long", params={"text": "x" * 2**24}))
+    for line, expected in [('\n{"id": 7,', (None, -32700)), ("[]", (None, -32600)), (too_long, ("long", -32600))]:
+        response = exchange(mcp, line)
+        same((response.get("id"), response["error"]["code"]), expected)
+    succeeds(mcp, "list_queues")
+
+
+def test_batches(mcp):
+    """a batch gets one array, which does not wait for notifications or canceled requests"""
+    call = message("tools/call", id="call", params={"name": "list_queues"})
+    cancel = message("notifications/cancelled", params={"requestId": "call"})
+    print(json.dumps([cancel]), file=mcp.process.stdin)
+    responses = exchange(mcp, json.dumps([call, message("ping", id=70), message("unknown", id=71), 5]))
+    same({one["id"]: one.get("error", {}).get("code") for one in responses}, {"call": None, 70: None, 71: -32601, None: -32600})
+    same([one["id"] for one in exchange(mcp, json.dumps([call, cancel, message("ping", id=72)]))], [72])

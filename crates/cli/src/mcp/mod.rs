@@ -8,6 +8,7 @@ mod arguments;
 mod change;
 mod guard;
 mod read;
+mod relay;
 mod response;
 mod size;
 mod suggest;
@@ -26,7 +27,6 @@ use rmcp::model::{
     ServerConfig,
 };
 use rmcp::service::RequestContext;
-use rmcp::transport::stdio;
 use rmcp::{ErrorData, RoleServer, ServerHandler, ServiceExt, tool_handler};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -224,7 +224,12 @@ pub async fn serve(address: ServerUrl, address_hint: Option<&'static str>, allow
     };
     let error_message =
         |error: &dyn std::fmt::Display| Error::new(ErrorKind::Other, format!("MCP connection failed: {error}"));
-    let service = session.serve(stdio()).await.map_err(|error| error_message(&error))?;
-    service.waiting().await.map_err(|error| error_message(&error))?;
-    Ok(0)
+    let (transport, writer) = relay::start();
+    let result = match session.serve(transport).await {
+        Ok(service) => service.waiting().await.map_err(|error| error_message(&error)),
+        Err(error) => Err(error_message(&error)),
+    };
+    // A write fails if the client has disconnected, which is how a session ends.
+    let _ = writer.await;
+    result.map(|_| 0)
 }
