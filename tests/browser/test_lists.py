@@ -107,6 +107,24 @@ def webhook(page, url):
     expect(page.page.get_by_role("dialog")).to_have_count(0)
 
 
+def test_a_toast_stays_above_the_bulk_bar(page):
+    for key in ("released", "selected"):
+        page.add("mail", key)
+    page.show("keys")
+    page.at("keys.row", key="released").click(button="right")
+    page.at("keys.menu.release").click()
+    page.at("keys.release.confirm").click()
+    # A toast does not expire while the pointer is on it.
+    page.at("toast").dispatch_event("pointerenter")
+    page.at("keys.row", key="selected").get_by_test_id("keys.check").click()
+
+    def gap():
+        toast = page.at("toast").bounding_box()
+        return page.at("keys.bulk").bounding_box()["y"] - toast["y"] - toast["height"]
+
+    until("the toast is above the bar", lambda: gap() >= 0)
+
+
 def test_left_out(page):
     """keys whose owner is active can be left out of a release of many"""
     page.add("out", "active", dedup=WINDOW, stallTimeout=3_600_000)

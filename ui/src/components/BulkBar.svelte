@@ -18,9 +18,16 @@
 
   const n = $derived(selection.count(total));
   const split = $derived(selection.all ? '' : (describe?.(selection.rows) ?? ''));
+
+  // Toasts stay above the bar, which wraps in a narrow window.
+  let height = $state(0);
+  $effect(() => {
+    document.body.style.setProperty('--bulk-bar-height', `${height}px`);
+    return () => document.body.style.removeProperty('--bulk-bar-height');
+  });
 </script>
 
-<div class="strip" role="region" aria-label="Selection" data-testid="{testid}.bulk">
+<div class="strip" role="region" aria-label="Selection" data-testid="{testid}.bulk" bind:offsetHeight={height}>
   <span class="num" role="status">
     <b>{selection.all ? (selection.counted ? `All ${n} matches` : 'All matches') : `${n} selected`}</b>{#if split}<span
         class="t2">&nbsp;({split})</span

@@ -50,7 +50,7 @@
 <style>
   .toasts {
     position: fixed;
-    bottom: 42px;
+    bottom: calc(42px + var(--bulk-bar-height, 0px));
     left: 188px;
     /* Below menus, panels and the palette. */
     z-index: 39;
