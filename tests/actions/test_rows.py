@@ -1,7 +1,7 @@
 """Lists and answers include the facts that identify a row or decide a case."""
 from actions.places import HOUR, on
 from attach.servers import onceoverd, rows
-from kit.assertions import contains, same
+from kit.assertions import contains, same, until
 
 
 @on("local bullmq6", "redis bullmq5")
@@ -39,3 +39,19 @@ def test_a_parent_that_waits_for_children_is_not_called_waiting(place):
     for _ in range(2):
         place.do("flow", tree={"name": "root", "queueName": "mail", "opts": place.key("k"), "children": [{"name": "n", "queueName": "parts"}]})
     contains(rows("adds", place.server.url, "--queue", "mail")[-1]["why"], "(waiting-children)")
+
+
+@on("local bullmq6", "redis bullmq6")
+def test_a_search_covers_more_than_20_queues(place):
+    for number in range(21):
+        place.do("send", f"queue-{number}")
+    place.do("send", "zips", options={"jobId": "done"})
+    place.do("complete", "zips", id=place.do("take", "zips"))
+
+    def complete_answers():
+        found = place.ask("why", queue=None, key="done")
+        return None if found.get("note") else found["answers"]
+
+    # A search that reaches its time limit has a note.
+    [answer] = until("the search covers every queue", complete_answers)
+    contains(answer["queue"], "zips")

@@ -10,7 +10,7 @@ use onceover_backend::{
 };
 use onceover_connect::ServerUrl;
 use onceover_explain::api::view::{Why, WhySearch};
-use onceover_explain::query::limits::{WHY_ADDS_TIME_MAX, WHY_QUEUES_MAX};
+use onceover_explain::query::limits::{WHY_ADDS_TIME_MAX, WHY_QUEUES_MAX, WHY_QUEUES_MIN, WHY_SEARCH_TIME_MAX};
 use onceover_explain::text::content::incomplete_note;
 use onceover_explain::text::words::code;
 
@@ -64,25 +64,44 @@ pub async fn predict(backend: &dyn Backend, queue: &str, text: &str, known: &[Ke
     Ok(read_checked(backend, queue, text, known).await?.answer(None).why)
 }
 
-/// Looks for a key or job ID in the first of `queues`, and in the queue that the text names if it is a name in Redis.
+/// Looks for a key or job ID in as many of `queues` as time allows, and in the queue that the text names if it is a name in Redis.
 pub async fn search(
     backend: &dyn Backend,
     queues: &[QueueName],
     text: &str,
     known: &[Key],
 ) -> Result<WhySearch, Error> {
-    let (mut found, checked) = (Vec::new(), queues.len().min(WHY_QUEUES_MAX));
-    let named = queues.iter().flat_map(|queue| redis_name::readings(queue, text).map(move |name| (queue, name)));
-    let lookups: Vec<_> = named.chain(queues[..checked].iter().map(|queue| (queue, text.to_owned()))).collect();
-    for (queue, text) in lookups {
-        match read(backend, &queue.to_string(), &text, known).await {
-            Ok(facts) => found.push(Facts { job_id: facts.job_id.filter(|id| is_held_in(id, queue)), ..facts }),
-            // The queue was deleted after it was listed.
-            Err(error) if error.kind == ErrorKind::InvalidInput => {}
-            Err(error) => return Err(error),
+    let started = Instant::now();
+    let mut found = Vec::new();
+    for queue in queues {
+        let names: Vec<String> = redis_name::readings(queue, text).collect();
+        for name in &names {
+            found.extend(read_listed(backend, queue, name, known).await?);
         }
     }
+    let mut checked = 0;
+    while checked < queues.len().min(WHY_QUEUES_MAX) {
+        if checked >= WHY_QUEUES_MIN && started.elapsed() >= WHY_SEARCH_TIME_MAX {
+            break;
+        }
+        found.extend(read_listed(backend, &queues[checked], text, known).await?);
+        checked += 1;
+    }
     Ok(search_result(text, found, checked, queues.len()))
+}
+
+/// Reads one queue for a search. Returns `None` if the queue was deleted after it was listed.
+async fn read_listed(
+    backend: &dyn Backend,
+    queue: &QueueName,
+    text: &str,
+    known: &[Key],
+) -> Result<Option<Facts>, Error> {
+    match read(backend, &queue.to_string(), text, known).await {
+        Ok(facts) => Ok(Some(Facts { job_id: facts.job_id.filter(|id| is_held_in(id, queue)), ..facts })),
+        Err(error) if error.kind == ErrorKind::InvalidInput => Ok(None),
+        Err(error) => Err(error),
+    }
 }
 
 async fn read_checked(backend: &dyn Backend, queue: &str, text: &str, known: &[Key]) -> Result<Facts, Error> {

@@ -26,8 +26,11 @@ pub const WHY_ADDS_SCAN_MAX: usize = 10_000;
 /// Time after which `why` stops searching the adds of a server.
 pub const WHY_ADDS_TIME_MAX: Duration = Duration::from_secs(10);
 /// Queues of a remote server in which the UI's search looks for a key or job ID. Each costs several requests.
-pub const WHY_QUEUES_MAX: usize = 20;
-/// The same for the local broker.
+pub const WHY_QUEUES_MAX: usize = 1_000;
+/// Time after which that search stops, once it has checked [`WHY_QUEUES_MIN`] queues.
+pub const WHY_SEARCH_TIME_MAX: Duration = Duration::from_secs(2);
+pub const WHY_QUEUES_MIN: usize = 20;
+/// The local broker's bunqueue queues in which that search looks.
 pub const WHY_LOCAL_QUEUES_MAX: usize = 10_000;
 /// Adds shown in a job's timeline.
 pub const JOB_ADDS_MAX: usize = 100;
