@@ -3,29 +3,46 @@
 //!
 //! - `{"$bytes": "AQID"}`: binary data
 //! - `{"$ext": [5, "CQ=="]}`: an extension and its type
+//! - `{"$ext": ["Date", "2026-12-24T09:00:00Z"]}`: the timestamp extension
 //! - `{"$text": "Yf8="}`: a string that is not UTF-8
 //! - `{"$number": "NaN"}`: NaN or an infinity
 //! - `{"$map": [[5, "five"]]}`: a map with keys that are not strings, or one that would be mistaken for one of these forms
 
-use super::FLOAT32;
 use super::show::quote;
+use super::{FLOAT32, date};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use onceover_wire::long_integer;
 use onceover_wire::msgpack::{EXT_UNDEFINED, Raw, Value};
+use onceover_wire::timestamp::EXT_TIMESTAMP;
 use std::fmt::Write as _;
 
 /// The field names that mark a tagged value.
 pub const TAGS: [&str; 5] = ["$bytes", "$ext", "$text", "$number", "$map"];
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Dates {
+    Readable,
+    Base64,
+}
+
 /// Formats a payload as indented, editable JSON. Returns `None` unless it is exactly one MessagePack value.
 pub fn edit(payload: &[u8]) -> Option<String> {
+    to_json(payload, Dates::Readable)
+}
+
+/// Works like [`edit`], but writes a timestamp like any other extension. Programs that read an exported add log rely on that.
+pub fn export(payload: &[u8]) -> Option<String> {
+    to_json(payload, Dates::Base64)
+}
+
+fn to_json(payload: &[u8], dates: Dates) -> Option<String> {
     let raw = Raw::parse(payload).ok()?;
     let mut out = String::with_capacity(payload.len() * 2);
-    value(&mut out, raw, 0);
+    value(&mut out, raw, 0, dates);
     Some(out)
 }
 
-fn value(out: &mut String, raw: Raw<'_>, depth: usize) {
+fn value(out: &mut String, raw: Raw<'_>, depth: usize, dates: Dates) {
     match raw.value() {
         Value::Nil => out.push_str("null"),
         Value::Bool(value) => put(out, format_args!("{value}")),
@@ -39,25 +56,31 @@ fn value(out: &mut String, raw: Raw<'_>, depth: usize) {
         Value::Str(bytes) => text(out, bytes),
         Value::Bin(bytes) => put(out, format_args!("{{\"$bytes\": \"{}\"}}", BASE64_STANDARD.encode(bytes))),
         Value::Absent => extension(out, EXT_UNDEFINED, undefined_data(raw.bytes())),
+        Value::Ext(EXT_TIMESTAMP, bytes) if dates == Dates::Readable => match date::to_text(bytes) {
+            Some(time) => put(out, format_args!("{{\"$ext\": [\"{}\", \"{time}\"]}}", date::TYPE_NAME)),
+            None => extension(out, EXT_TIMESTAMP, bytes),
+        },
         Value::Ext(kind, bytes) => match long_integer::digits(kind, bytes) {
             Some(digits) => out.push_str(digits),
             None => extension(out, kind, bytes),
         },
-        Value::Array(items) => list(out, depth, ('[', ']'), items.iter(), |out, item| value(out, item, depth + 1)),
+        Value::Array(items) => {
+            list(out, depth, ('[', ']'), items.iter(), |out, item| value(out, item, depth + 1, dates))
+        }
         Value::Map(map) if map.spans().all(|(key, _)| is_utf8_string(key)) && !looks_tagged(raw) => {
             list(out, depth, ('{', '}'), map.spans(), |out, (key, field_value)| {
-                value(out, key, depth + 1);
+                value(out, key, depth + 1, dates);
                 out.push_str(": ");
-                value(out, field_value, depth + 1);
+                value(out, field_value, depth + 1, dates);
             });
         }
         Value::Map(map) => {
             out.push_str("{\"$map\": ");
             list(out, depth, ('[', ']'), map.spans(), |out, (key, field_value)| {
                 out.push('[');
-                value(out, key, depth + 1);
+                value(out, key, depth + 1, dates);
                 out.push_str(", ");
-                value(out, field_value, depth + 1);
+                value(out, field_value, depth + 1, dates);
                 out.push(']');
             });
             out.push('}');

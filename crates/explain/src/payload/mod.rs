@@ -3,6 +3,7 @@
 //! The broker treats payloads as opaque. They come from clients, so depth and output size are limited here. A truncated or
 //! malformed payload is displayed as far as it can be read, with a marker where it ends.
 
+mod date;
 mod edit;
 mod field;
 mod merge;
@@ -13,7 +14,7 @@ pub mod show;
 use onceover_wire::json::AsJson;
 use onceover_wire::msgpack::Raw;
 
-pub use edit::edit;
+pub use edit::{edit, export};
 pub use field::{JsonField, JsonValue};
 pub use parse::{parse, parse_exact};
 pub use search::{Needle, contains, find};

@@ -4,11 +4,13 @@
 //! If the original payload is given, unchanged values keep their bytes, because clients encode the same number in different
 //! ways.
 
+use super::date;
 use super::merge::write;
 use base64::Engine as _;
 use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
 use onceover_wire::long_integer::{LONG_INTEGER, NumberLiterals};
 use onceover_wire::msgpack::Raw;
+use onceover_wire::timestamp::EXT_TIMESTAMP;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use std::fmt;
 
@@ -141,6 +143,8 @@ fn untagged(mut pairs: Vec<(Node, Node)>) -> Result<Node, String> {
     match tag.as_str() {
         "$bytes" => bytes(value).map(Node::Bin).ok_or_else(|| "`$bytes` must be a base64 string".to_owned()),
         "$text" => bytes(value).map(Node::Str).ok_or_else(|| "`$text` must be a base64 string".to_owned()),
+        "$ext" if is_date(value) => timestamp(value)
+            .ok_or_else(|| "a `Date` must have a time and a UTC offset, as in 2026-12-24T09:00:00Z".to_owned()),
         "$ext" => extension(value, bytes)
             .ok_or_else(|| "`$ext` must be an array of a type (-128 to 127) and a base64 string".to_owned()),
         "$number" => number(value).ok_or_else(|| "`$number` must be \"NaN\", \"Infinity\" or \"-Infinity\"".to_owned()),
@@ -169,6 +173,18 @@ fn extension(value: &Node, bytes: impl Fn(&Node) -> Option<Box<[u8]>>) -> Option
         _ => return None,
     };
     Some(Node::Ext(kind, bytes(content)?))
+}
+
+fn is_date(value: &Node) -> bool {
+    let Node::Array(items) = value else { return false };
+    matches!(items.first(), Some(Node::Str(name)) if **name == *date::TYPE_NAME.as_bytes())
+}
+
+fn timestamp(value: &Node) -> Option<Node> {
+    let Node::Array(items) = value else { return None };
+    let [_, Node::Str(text)] = &items[..] else { return None };
+    let bytes = date::from_text(std::str::from_utf8(text).ok()?)?;
+    Some(Node::Ext(EXT_TIMESTAMP, bytes.into()))
 }
 
 fn number(value: &Node) -> Option<Node> {

@@ -125,7 +125,7 @@ fn record(entry: &AddEntry) -> Map<String, Value> {
 /// Returns the options as they appear in a PUSH command, except those that have their own column.
 fn options(add: &Add) -> Map<String, Value> {
     let command = send::frame(&draft::options(add), None);
-    let text = payload::edit(&command).expect("a freshly encoded frame is valid MessagePack");
+    let text = payload::export(&command).expect("a freshly encoded frame is valid MessagePack");
     let mut options: Map<String, Value> =
         serde_json::from_str(&text).expect("a command without a payload is valid JSON");
     options.retain(|name, _| !matches!(name.as_str(), "cmd" | "queue" | "name" | "jobId"));
@@ -144,7 +144,7 @@ fn key(row: &AddRow) -> Option<&str> {
 
 /// Formats a payload as text that can be parsed back, or as a preview if the log truncated it.
 fn data_text(data: &[u8], truncated: bool) -> String {
-    match payload::edit(data) {
+    match payload::export(data) {
         Some(text) if !truncated => text,
         _ => payload::text(data, data.len().saturating_mul(4)).text,
     }
