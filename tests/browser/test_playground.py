@@ -257,7 +257,7 @@ def test_files(play, tmp_path):
     there.at("share").click()
     there.at("share.file.tab").click()
     there.at("share.file").set_input_files({"name": "x.json", "mimeType": "application/json", "buffer": b'{"title": 7}'})
-    expect(there.at("share.error")).to_contain_text("Invalid scenario: title: invalid type: integer 7, expected a string at line 1")
+    expect(there.at("share.error")).to_contain_text("Invalid scenario: title: expected text in double quotes.")
     expect(other.get_by_test_id("toast")).to_have_count(0)
     other.close()
 

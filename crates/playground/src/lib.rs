@@ -12,6 +12,7 @@ mod explain;
 pub mod history;
 mod lane;
 mod limits;
+mod parse_error;
 mod payloads;
 mod producer;
 mod rule_set;

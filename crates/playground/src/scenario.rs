@@ -6,6 +6,7 @@ use super::limits::{
     KEY_CHARS_MAX, LANES_MAX, LEASE_MS, Limits, PAYLOAD_CHARS_MAX, TEXT_CHARS_MAX, TEXT_LINES_MAX, TITLE_CHARS_MAX,
     WORK_MS_MIN,
 };
+use crate::parse_error::describe;
 use crate::rule_set::RuleSetExt;
 use onceover_explain::api::scenario::{LaneSpec, Scenario, ScriptAction, ScriptStep, WorkerSpec};
 use onceover_explain::compose::send::check_queue;
@@ -146,13 +147,12 @@ fn validate_range(name: &str, value: u32, range: RangeInclusive<u32>) -> Result<
 
 /// Parses and validates a scenario, ignoring a byte order mark or a Markdown code fence.
 pub fn parse(text: &str) -> Result<Scenario, String> {
-    let mut json = serde_json::Deserializer::from_str(strip_wrapping(text));
-    let parsed = serde_path_to_error::deserialize(&mut json).map_err(|error| match &*error.path().to_string() {
-        // The error is not specific to a field.
-        "." | "?" => error.inner().to_string(),
-        field => format!("{field}: {}", error.inner()),
-    });
-    let complete = parsed.and_then(|parsed: Scenario| json.end().map(|()| parsed).map_err(|error| error.to_string()));
+    let text = strip_wrapping(text);
+    let mut json = serde_json::Deserializer::from_str(text);
+    let parsed = serde_path_to_error::deserialize(&mut json)
+        .map_err(|error| describe(text, &error.path().to_string(), error.inner()));
+    let complete =
+        parsed.and_then(|parsed: Scenario| json.end().map(|()| parsed).map_err(|error| describe(text, ".", &error)));
     let valid = complete.and_then(|scenario| scenario.validate().map(|()| scenario));
     valid.map_err(|error| format!("Invalid scenario: {error}."))
 }

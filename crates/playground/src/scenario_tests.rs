@@ -182,14 +182,15 @@ fn parse_errors_name_the_field() {
             "lanes[1].ttlMs: not allowed for a strategy without a key",
         ),
         ("/lanes/1", r#"{"strategy": "ttl", "ttlMs": 3600001}"#, "lanes[1].ttlMs: must be between 0 and 3600000"),
-        ("/lanes/0", r#"{"strategy": "magic"}"#, "unknown variant `magic`"),
+        ("/lanes/0", r#"{"strategy": "magic"}"#, "unknown value `magic`"),
         ("/lanes/0", r#"{"strategy": "plain", "tll": 5}"#, "unknown field `tll`"),
-        ("/lanes/0/rules", r#""sidekiq""#, "lanes[0].rules: unknown variant `sidekiq`"),
+        ("/lanes/0/rules", r#""sidekiq""#, "lanes[0].rules: unknown value `sidekiq`"),
+        ("/lanes/0/strategy", "5", "lanes[0].strategy: expected text in double quotes"),
         ("/payloads", r#"["a", ""]"#, "payloads[1]: must not be empty"),
         ("/payloads", r#"["a", "b", "a"]"#, "payloads[2]: must differ from payloads[0]"),
         ("/explanation", r#"["", "", "", "", "", ""]"#, "explanation: must have at most 5 lines"),
         ("/worker/durationMs", "1", "worker.durationMs: must be between 10 and 600000"),
-        ("/worker/leaseMs", "-4", "invalid value: integer `-4`"),
+        ("/worker/leaseMs", "-4", "worker.leaseMs: expected a whole number"),
         ("/script/1/atMs", "1", "script[1].atMs: must not be earlier than the previous step"),
         ("/script/1/atMs", "9999", "script[1].atMs: must not exceed lengthMs (3500)"),
         ("/script/0/act", r#"{"do": "add", "v": 0}"#, "script[0].act.v: must be between 1 and 4294967295"),
@@ -209,8 +210,9 @@ fn parse_errors_name_the_field() {
     let mut invalid = valid.clone();
     invalid["lanes"][0]["ttlMs"] = "soon".into();
     let error = parse(&invalid.to_string()).unwrap_err();
-    assert!(error.starts_with("Invalid scenario: lanes[0].ttlMs: invalid type: string \"soon\""), "{error}");
-    assert!(parse("{").unwrap_err().starts_with("Invalid scenario: EOF"));
+    assert!(error.starts_with("Invalid scenario: lanes[0].ttlMs: expected a whole number"), "{error}");
+    assert!(parse("{").unwrap_err().starts_with("Invalid scenario: the JSON is incomplete"));
+    assert!(parse("hi").unwrap_err().contains("not valid JSON at line 1, column 1"));
     assert!(parse("[]").unwrap_err().starts_with("Invalid scenario: "));
 }
 

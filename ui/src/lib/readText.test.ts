@@ -11,3 +11,7 @@ test('files are read as editors write them', async () => {
   const files = [new Blob(['{é}']), new Blob(['\ufeff{é}']), bytes(true), bytes(false)];
   expect(await Promise.all(files.map(readText))).toEqual(['{é}', '{é}', '{é}', '{é}']);
 });
+
+test('a file that is not UTF-8 is read as Windows-1252', async () => {
+  expect(await readText(new Blob([new Uint8Array([0x7b, 0xe9, 0x7d])]))).toBe('{é}');
+});
