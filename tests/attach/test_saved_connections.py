@@ -315,7 +315,7 @@ def test_stored_file(host):
     request = {"type": "importConnections", "connections": recent}
     view = host.rpc(request)
     rows = [(row["name"], row["address"], row["environment"]) for row in view["connections"]]
-    same(rows, [("shop:6379", "redis://shop", "production"), ("shop:6379 (2)", "redis://shop/2", "development")])
+    same(rows, [("shop:6379", "redis://shop", "production"), ("shop:6379/2", "redis://shop/2", "development")])
     same(host.rpc(request), view)
     full = host.rpc({**request, "connections": [{"address": f"redis://db{number}"} for number in range(200)]})
     same(len(full["connections"]), 200)

@@ -12,7 +12,7 @@ readOnly: boolean,
  */
 address: string, 
 /**
- * The host and port, or the path of a Unix socket.
+ * The host and port or the path of a Unix socket, with any database number.
  */
 location: string, 
 /**

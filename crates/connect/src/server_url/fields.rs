@@ -69,6 +69,15 @@ impl ServerUrl {
         }
     }
 
+    /// Returns the location, followed by the Redis database number unless that is 0.
+    pub fn location_with_database(&self) -> String {
+        match (self.database, &self.server) {
+            (None | Some(0), _) => self.location(),
+            (Some(database), Server::RedisSocket(path)) => format!("{path}?db={database}"),
+            (Some(database), _) => format!("{}/{database}", self.location()),
+        }
+    }
+
     /// Returns the address without secrets and without the TLS options, which have form fields of their own.
     pub fn without_tls_options(&self) -> String {
         ServerUrl { tls: self.tls.as_ref().map(|_| TlsOptions::default()), ..self.clone() }.to_string()

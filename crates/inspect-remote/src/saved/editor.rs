@@ -284,9 +284,9 @@ fn is_name_taken(records: &[Record], id: &str, name: &str) -> bool {
     records.iter().any(|other| other.id != id && other.name.to_lowercase() == name.to_lowercase())
 }
 
-/// Returns the host and port, with a number if another connection has that name.
+/// Returns the host, port and database, with a number if another connection has that name.
 fn free_name(records: &[Record], record: &Record) -> String {
-    let base: String = record.url().location().chars().take(NAME_CHARS_MAX - " (200)".len()).collect();
+    let base: String = record.url().location_with_database().chars().take(NAME_CHARS_MAX - " (200)".len()).collect();
     let mut names = std::iter::once(base.clone()).chain((2..=SAVED_MAX + 1).map(|number| format!("{base} ({number})")));
     names.find(|name| !is_name_taken(records, &record.id, name)).unwrap_or_default()
 }

@@ -69,7 +69,7 @@ impl Record {
             environment: self.environment,
             read_only: !self.opens_writable(),
             address: self.address(),
-            location: self.url.location(),
+            location: self.url.location_with_database(),
             label: self.system.name().to_owned(),
             server: to_fields(&self.url, Some(self.system)),
             in_keychain: self.in_keychain,

@@ -64,7 +64,7 @@ pub struct SavedConnection {
     pub read_only: bool,
     /// Identifies the connection in requests. Unique among saved connections.
     pub address: String,
-    /// The host and port, or the path of a Unix socket.
+    /// The host and port or the path of a Unix socket, with any database number.
     pub location: String,
     /// `BullMQ`, `Bull`, `bunqueue` or `Onceover`.
     pub label: String,
