@@ -180,10 +180,12 @@ def test_without_mouse(page):
 
 
 def started_again(page):
+    token = page.broker.token
     page.broker.start()
+    same(page.broker.token, token)
     page.wire.close()
     page.wire = page.broker.connect()
-    # The new link in the same tab changes only the fragment; the page takes the token and loads itself again.
+    # Opening the link in the same tab changes only the fragment; the page takes the token and loads itself again.
     with page.page.expect_event("load"):
         page.page.goto(f"{page.broker.url}/#token={page.broker.token}")
     expect_connected(page.page)
