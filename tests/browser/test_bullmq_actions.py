@@ -12,6 +12,13 @@ def start(page):
     return Program(SimpleNamespace(url=f"redis://127.0.0.1:{page.broker.port}"))
 
 
+def open_job_menu(page, **row):
+    """Uses the drawer's menu. After a slow response, a context menu opens without knowing which actions the broker allows."""
+    page.at("jobs.row", **row).click()
+    expect(page.at("jobs.answer")).to_be_visible()
+    page.at("jobs.actions").click()
+
+
 @pytest.fixture
 def do(page):
     with start(page) as program:
@@ -21,9 +28,9 @@ def do(page):
 def test_run_a_schedule_and_requeue_its_job(page, do):
     do("schedule", id="report", repeat={"pattern": "0 0 1 1 *"})
     page.show("jobs")
-    page.at("jobs.row").click(button="right")
-    page.at("jobs.menu.unavailable").click()
-    expect(page.at("jobs.menu.unavailable.promote")).to_contain_text("Schedules screen")
+    open_job_menu(page)
+    page.at("jobs.unavailable").click()
+    expect(page.at("jobs.unavailable.promote")).to_contain_text("Schedules screen")
     page.page.keyboard.press("Escape")
     page.show("schedules")
     expect(page.at("schedules.row")).to_contain_text("nightly")
@@ -46,8 +53,8 @@ def test_remove_and_replay_a_flow(page, do):
     root = do("flow", tree={"name": "order", "queueName": "mail", "children": [{"name": "charge", "queueName": "parts"}]})
     do("fail", "parts", id=do("take", "parts"))
     page.show("jobs")
-    page.at("jobs.row", state="failed").click(button="right")
-    page.at("jobs.menu.removeFlow").click()
+    open_job_menu(page, state="failed")
+    page.at("jobs.removeFlow").click()
     expect(page.at("flow.remove")).to_contain_text("2 jobs")
     page.at("flow.remove.confirm").click()
     until("the flow is removed", lambda: do("state", id=root) is None)
