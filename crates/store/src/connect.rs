@@ -20,10 +20,11 @@ pub(crate) const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 /// Larger than the number of distinct statements.
 pub(crate) const STATEMENT_CACHE_SIZE: usize = 64;
 
-/// The size of the page cache.
-const CACHE_KIB: i64 = 16 * 1024;
-/// See [`shrink_cache`].
-const SMALL_CACHE_KIB: i64 = 1024;
+/// The pages that are kept between transactions. Queries are answered from memory, so a larger cache would only slow down commits: SQLite
+/// would reuse buffers that have left the processor's cache, and it visits every cached page after a commit that has reordered pages.
+const CACHE_KIB: i64 = 1024;
+/// The changed pages that a transaction keeps in memory before it writes some.
+const SPILL_KIB: i64 = 16 * 1024;
 
 /// The size to which the WAL file is truncated after a checkpoint, if a burst or a slow reader made it larger.
 const WAL_SIZE_LIMIT: i64 = 64 * 1024 * 1024;
@@ -131,6 +132,7 @@ fn connect(file: &Path, access: Access) -> Result<Connection, StoreError> {
         set(&conn, name, value).map_err(failed)?;
     }
     set(&conn, "cache_size", -CACHE_KIB).map_err(failed)?;
+    set(&conn, "cache_spill", -SPILL_KIB).map_err(failed)?;
     set(&conn, "journal_size_limit", WAL_SIZE_LIMIT).map_err(failed)?;
     conn.set_prepared_statement_cache_capacity(STATEMENT_CACHE_SIZE);
     schema::migrate(&mut conn, format, file)?;
@@ -138,13 +140,6 @@ fn connect(file: &Path, access: Access) -> Result<Connection, StoreError> {
         tracing::warn!(%error, "cannot enable auto-vacuum; the database will not shrink");
     }
     Ok(conn)
-}
-
-/// Keeps fewer pages between transactions. SQLite visits every cached page after a commit that has reordered pages, as nearly every
-/// commit of Redis data does.
-pub(crate) fn shrink_cache(conn: &Connection) -> rusqlite::Result<()> {
-    set(conn, "cache_size", -SMALL_CACHE_KIB)?;
-    set(conn, "cache_spill", -CACHE_KIB)
 }
 
 /// Opens the database with `fullfsync`. Without it, macOS leaves synced data in the drive's cache.

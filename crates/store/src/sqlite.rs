@@ -5,7 +5,7 @@
 
 use crate::checkpoint::Checkpoints;
 use crate::chunks::{ChunkStore, blob_of};
-use crate::connect::{connect_and_watch, create, create_folder, real_path, shrink_cache};
+use crate::connect::{connect_and_watch, create, create_folder, real_path};
 use crate::error::{StoreError, program};
 use crate::file_watch::FileWatch;
 use crate::identify::{FileKind, identify};
@@ -339,7 +339,7 @@ impl Storage for SqliteStore {
     }
 
     fn load_keyspace(&self) -> Result<Vec<Change>, StoreError> {
-        shrink_cache(&self.conn).and_then(|()| keyspace::read(&self.conn)).map_err(self.read_error())
+        keyspace::read(&self.conn).map_err(self.read_error())
     }
 
     fn queue_markers(&self) -> Result<Vec<Change>, StoreError> {

@@ -4,3 +4,4 @@ pub(crate) mod hash_index;
 pub(crate) mod ranked_set;
 pub(crate) mod seeded_hash;
 pub(crate) mod slab;
+pub(crate) mod sorted_index;

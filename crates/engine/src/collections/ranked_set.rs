@@ -40,10 +40,30 @@ impl<T: Copy + Ord> RankedSet<T> {
         self.chunks.last()?.back()
     }
 
+    /// Returns the smallest element that is not smaller than `value`.
+    pub(crate) fn first_from(&self, value: &T) -> Option<&T> {
+        if self.last()? < value {
+            return None;
+        }
+        let chunk = &self.chunks[self.chunk_for(value)];
+        chunk.get(search(chunk, value).unwrap_or_else(|position| position))
+    }
+
     /// Returns whether the value was newly inserted.
     pub(crate) fn insert(&mut self, value: T) -> bool {
+        if let Some(chunk) = self.chunks.last_mut()
+            && chunk.back().is_some_and(|greatest| *greatest < value)
+        {
+            if chunk.len() == CHUNK {
+                // A new chunk leaves the full one full. A set of this size is likely to fill it.
+                self.chunks.push(VecDeque::with_capacity(CHUNK));
+            }
+            let last = self.chunks.len() - 1;
+            self.chunks[last].push_back(value);
+            self.len += 1;
+            return true;
+        }
         let at = self.chunk_for(&value);
-        let is_last = at + 1 == self.chunks.len();
         let Some(chunk) = self.chunks.get_mut(at) else {
             self.push_chunk(value);
             return true;
@@ -51,15 +71,7 @@ impl<T: Copy + Ord> RankedSet<T> {
         let Err(position) = search(chunk, &value) else { return false };
         self.len += 1;
         if chunk.len() < CHUNK {
-            match position == chunk.len() {
-                true => chunk.push_back(value),
-                false => chunk.insert(position, value),
-            }
-            return true;
-        }
-        if position == CHUNK && is_last {
-            // The common case of appending: start a new chunk, so that the full one stays full.
-            self.chunks.push(VecDeque::from([value]));
+            chunk.insert(position, value);
             return true;
         }
         let mut upper = chunk.split_off(CHUNK / 2);

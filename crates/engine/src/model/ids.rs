@@ -35,6 +35,12 @@ impl Uuid {
         NonZeroU64::new((bits >> 64) as u64).map(|high| Uuid { high, low: bits as u64 })
     }
 
+    /// Returns the upper half of a UUIDv7, which starts with its time. The IDs that one engine generates ascend in it.
+    pub(crate) fn time_order(self) -> Option<u64> {
+        let high = self.high.get();
+        (high & 0xf000 == 0x7000).then_some(high)
+    }
+
     fn bits(self) -> u128 {
         u128::from(self.high.get()) << 64 | u128::from(self.low)
     }

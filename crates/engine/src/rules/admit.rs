@@ -95,6 +95,7 @@ impl Engine {
         }
         let taken = |job: Generation| self.keys.get(job.first_entry()).filter(|entry| entry.owner == job);
         let known = match action {
+            Action::Create { .. } if add.dedup_key.is_none() => None,
             Action::Create { .. } => decision.generation.and_then(taken),
             _ => action.held().and_then(|entry| self.keys.get(entry)),
         };

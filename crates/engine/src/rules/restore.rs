@@ -94,7 +94,6 @@ impl EngineLoader {
         for row in dependencies {
             engine.load_dependency(row);
         }
-        engine.jobs.reserve(jobs.len());
         engine.keys.reserve(keys.len());
         for mut row in jobs {
             let by = row.job.correct_timestamps(ClockSkew::After(*now));

@@ -3,9 +3,9 @@
 use crate::collections::hash_index::Index;
 use crate::collections::seeded_hash::SeededHasher;
 use crate::collections::slab::Slab;
+use crate::collections::sorted_index::SortedIndex;
 use crate::model::ids::{Generation, JobId};
 use crate::model::job::Job;
-use rustc_hash::FxBuildHasher;
 use std::cell::Cell;
 use std::hash::BuildHasher;
 
@@ -13,26 +13,33 @@ use std::hash::BuildHasher;
 #[derive(Debug)]
 pub(crate) struct Jobs {
     slab: Slab<Job>,
-    by_generation: Index,
-    by_id: Index,
+    by_generation: SortedIndex,
+    /// Generated IDs, by their time.
+    by_id_time: SortedIndex,
+    /// All other IDs, including any whose time another ID already has.
+    by_id_hash: Index,
     keyed: SeededHasher,
     /// The most recently found slot, cached because a command looks up the same job many times. It may now hold another job.
     last: Cell<u32>,
 }
 
-/// Hashes without a seed, because clients cannot choose generations. Jobs are mostly added and taken in order, so consecutive
-/// generations get adjacent slots of the index, which saves most of its cache misses.
-fn hash_of(generation: Generation) -> u64 {
-    const RUN: u64 = 8;
-    // The table selects a slot by the lowest bits, and tells its neighbors apart by the highest seven.
-    let offset = generation.0 % RUN;
-    FxBuildHasher.hash_one(generation.0 / RUN) ^ offset ^ (offset << 57)
+fn time_of(id: &JobId) -> Option<u64> {
+    match id {
+        JobId::Uuid(uuid) => uuid.time_order(),
+        JobId::Text(_) => None,
+    }
 }
 
 impl Jobs {
     pub(crate) fn new(keyed: &SeededHasher) -> Jobs {
-        let (by_generation, by_id) = (Index::default(), Index::default());
-        Jobs { slab: Slab::default(), by_generation, by_id, keyed: keyed.clone(), last: Cell::new(0) }
+        Jobs {
+            slab: Slab::default(),
+            by_generation: SortedIndex::default(),
+            by_id_time: SortedIndex::default(),
+            by_id_hash: Index::default(),
+            keyed: keyed.clone(),
+            last: Cell::new(0),
+        }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -41,28 +48,29 @@ impl Jobs {
 
     /// Inserts a job. The caller must ensure that its generation is new and its ID is unused.
     pub(crate) fn insert(&mut self, job: Job) {
-        let (key_hash, id_hash) = (hash_of(job.generation), self.keyed.hash_one(&job.id));
-        let Jobs { slab, by_generation, by_id, keyed, .. } = self;
-        let has_it = |slot| at(slab, slot).id == job.id;
-        assert!(by_id.find(id_hash, has_it).is_none(), "an id names at most one job: {}", job.id);
+        assert!(self.by_id(&job.id).is_none(), "an id names at most one job: {}", job.id);
+        let Jobs { slab, by_generation, by_id_time, by_id_hash, keyed, last } = self;
         let slot = slab.insert(job);
-        self.last.set(slot);
-        by_generation.insert(key_hash, slot, |slot| hash_of(at(slab, slot).generation));
-        by_id.insert(id_hash, slot, |slot| keyed.hash_one(&at(slab, slot).id));
-    }
-
-    pub(crate) fn reserve(&mut self, more: usize) {
-        let Jobs { slab, by_generation, by_id, keyed, .. } = self;
-        by_generation.reserve(more, |slot| hash_of(at(slab, slot).generation));
-        by_id.reserve(more, |slot| keyed.hash_one(&at(slab, slot).id));
+        let job = at(slab, slot);
+        last.set(slot);
+        let is_new = by_generation.insert(job.generation.0, slot);
+        assert!(is_new, "a generation names at most one job: {}", job.id);
+        let is_indexed = !job.has_custom_id && time_of(&job.id).is_some_and(|time| by_id_time.insert(time, slot));
+        if !is_indexed {
+            by_id_hash.insert(keyed.hash_one(&job.id), slot, |slot| keyed.hash_one(&at(slab, slot).id));
+        }
     }
 
     pub(crate) fn remove(&mut self, generation: Generation) -> Option<Job> {
-        let Jobs { slab, by_generation, by_id, keyed, .. } = self;
-        let slot = by_generation.remove(hash_of(generation), |slot| at(slab, slot).generation == generation)?;
-        let by_its_id = by_id.remove(keyed.hash_one(&at(slab, slot).id), |other| other == slot);
-        by_its_id.expect("every job is found by its id");
-        slab.remove(slot)
+        self.get(generation)?;
+        let slot = self.last.get();
+        let job = self.slab.remove(slot)?;
+        self.by_generation.remove(generation.0, slot);
+        if !time_of(&job.id).is_some_and(|time| self.by_id_time.remove(time, slot)) {
+            let removed = self.by_id_hash.remove(self.keyed.hash_one(&job.id), |other| other == slot);
+            removed.expect("every job is found by its id");
+        }
+        Some(job)
     }
 
     #[inline]
@@ -77,7 +85,9 @@ impl Jobs {
 
     #[inline(never)]
     fn find(&self, generation: Generation) -> Option<&Job> {
-        self.found(self.by_generation.find(hash_of(generation), |slot| at(&self.slab, slot).generation == generation)?)
+        // Jobs are mostly added and taken in order.
+        let next = self.found(self.last.get() + 1).filter(|job| job.generation == generation);
+        next.or_else(|| self.found(self.by_generation.find(generation.0)?))
     }
 
     fn found(&self, slot: u32) -> Option<&Job> {
@@ -86,8 +96,16 @@ impl Jobs {
     }
 
     pub(crate) fn by_id(&self, id: &JobId) -> Option<&Job> {
-        let slot = self.by_id.find(self.keyed.hash_one(id), |slot| at(&self.slab, slot).id == *id)?;
-        self.found(slot)
+        let has_id = |slot| at(&self.slab, slot).id == *id;
+        if let Some(slot) = time_of(id).and_then(|time| self.by_id_time.find(time))
+            && has_id(slot)
+        {
+            return self.found(slot);
+        }
+        if self.by_id_hash.len() == 0 {
+            return None;
+        }
+        self.found(self.by_id_hash.find(self.keyed.hash_one(id), has_id)?)
     }
 
     pub(crate) fn generation_of(&self, id: &JobId) -> Option<Generation> {
@@ -102,4 +120,36 @@ impl Jobs {
 
 fn at(slab: &Slab<Job>, slot: u32) -> &Job {
     slab.get(slot).expect("an indexed slot holds a job")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::api::command::Command;
+    use crate::model::job_spec::Add;
+    use crate::testing::{Harness, new_job};
+
+    #[test]
+    fn ids_with_the_same_time_stay_apart() {
+        let mut harness = Harness::new();
+        harness.request(Command::Push { add: Add::new(new_job("q")), replay_of: None });
+        let template = harness.engine.jobs.iter().next().unwrap();
+        let id = |number| JobId::parse(&format!("01900000-0000-7000-8000-00000000000{number}"));
+        let mut jobs = Jobs::new(&SeededHasher::new(1));
+        for number in 1..=3 {
+            jobs.insert(Job {
+                generation: Generation(number),
+                id: id(number),
+                has_custom_id: number == 1,
+                ..template.clone()
+            });
+        }
+        for removed in 1..=3 {
+            assert_eq!(jobs.remove(Generation(removed)).map(|job| job.id), Some(id(removed)));
+            for number in 1..=4 {
+                let is_stored = (removed + 1..=3).contains(&number);
+                assert_eq!(jobs.generation_of(&id(number)), is_stored.then_some(Generation(number)));
+            }
+        }
+    }
 }
