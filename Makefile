@@ -7,7 +7,7 @@ TAURI := ui/node_modules/.bin/tauri
 UI_SOURCES := $(shell find $(addprefix ui/,src public index.html package.json package-lock.json svelte.config.js tsconfig.json vite.config.ts))
 
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-headless setup-test setup-lint setup-test-all run dev headless test lint test-all test-changed test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-hostile bench-window screenshots build package package-npm package-python check-install check-elsewhere
+.PHONY: help setup setup-headless setup-test setup-lint setup-test-all run dev headless test lint test-all test-changed test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-keys bench-hangs bench-hostile bench-window screenshots build package package-npm package-python check-install check-elsewhere
 
 help: ## List the available targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -31,7 +31,7 @@ endif
 
 # The build is unoptimized, which takes less than half as long. Use `make build` for production and benchmarks.
 run: setup ui/dist/index.html ## Build both programs and start the desktop app, with a broker on 127.0.0.1:6789
-	@[ -e $(TARGET)/debug/onceover ] || echo "Compiling Onceover. The first build takes a few minutes."
+	@[ -e $(TARGET)/debug/onceover ] || echo "Compiling Onceover. The first build takes about ten minutes on two cores."
 	cargo build --bin onceover --bin onceoverd
 	cargo run --bin onceover $(if $(ARGS),-- $(ARGS))
 
@@ -109,6 +109,14 @@ bench-lists: setup-test ui/dist/index.html ## Measure how list queries scale wit
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@$(PYTHON) tests/budget/lists.py $(ARGS)
 	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/budget/bullmq_lists.py
+
+bench-keys: setup-test ui/dist/index.html ## Measure the CPU time and memory of the view of 200,000 BullMQ keys
+	cargo build --quiet --release --package onceover-headless --bin onceoverd
+	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/budget/key_view.py
+
+bench-hangs: setup-test ui/dist/index.html ## Repeat the BullMQ benchmark, and save the logs and stacks of any round that hangs; ARGS="--rounds 300"
+	cargo build --quiet --profile profiling --package onceover-headless --bin onceoverd
+	@ONCEOVERD=$(TARGET)/profiling/onceoverd $(PYTHON) tests/rivals/hang.py $(ARGS)
 
 bench-hostile: setup-test ui/dist/index.html ## Measure latency for normal clients while another client is abusive; ARGS="large_acks silent"
 	cargo build --quiet --release --package onceover-headless --bin onceoverd

@@ -204,7 +204,9 @@ fn init_logging() -> LogTail {
         level.and_then(|level| EnvFilter::try_new(level.trim()).ok()).unwrap_or_else(|| EnvFilter::new("info"));
     let tail = LogTail::default();
     let writer = tail.clone();
-    tracing_subscriber::fmt().with_env_filter(filter).with_writer(move || writer.writer()).with_ansi(false).init();
+    let builder =
+        tracing_subscriber::fmt().with_env_filter(filter).with_writer(move || writer.writer()).with_ansi(false);
+    tracing::dispatcher::set_global_default(builder.into()).expect("logging is set up once");
     // Panics are logged so that they appear in the UI's error report.
     std::panic::set_hook(Box::new(|panic| tracing::error!("{panic}")));
     tail

@@ -8,6 +8,7 @@ import threading
 import pytest
 
 from kit.assertions import PATIENCE_S, contains, same
+from kit.rest import Client
 from redis_server.client import OK, RedisBroker, error_text
 from redis_server.node import NODE_OPTIONS
 from redis_server.test_storage import database, maintain
@@ -59,6 +60,14 @@ def test_full_disk(seed):
         rejected = [add for add in logged if b"rejected.storage" in add]
         assert rejected
         same(len(logged) - len(rejected), sum(len(queue["ran"]) for queue in queues.values()))
+
+
+def test_ready_follows_redis_writes():
+    with RedisBroker(setup=lambda: signal.signal(signal.SIGXFSZ, signal.SIG_IGN)) as server, server.client() as client:
+        for size, status in [(1, 503), (resource.RLIM_INFINITY, 200)]:
+            resource.prlimit(server.process.pid, resource.RLIMIT_FSIZE, (size, resource.RLIM_INFINITY))
+            same(client("SET", "a", 1) == OK, status == 200)
+            same(Client(server).raw("GET", "/ready")[0], status)
 
 
 def test_locked_database(server):

@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const [client, port, jobs, batch] = [process.argv[2], ...process.argv.slice(3).map(Number)] as [string, number, number, number?];
 const IN_FLIGHT = 128;
+const CONCURRENCY = Number(process.env.CONCURRENCY ?? IN_FLIGHT);
 const connection = { host: '127.0.0.1', port };
 const data = { pad: 'x'.repeat(90) };
 
@@ -32,7 +33,7 @@ async function likeBull(name: string, folder: string): Promise<System> {
   return {
     add: (key) => queue.add('job', data, { removeOnComplete: true, ...(key && { deduplication: { id: key } }) }),
     work: async (done) => {
-      new Worker('q', async () => {}, { connection, concurrency: IN_FLIGHT, batchSize: batch }).on('completed', done);
+      new Worker('q', async () => {}, { connection, concurrency: CONCURRENCY, batchSize: batch }).on('completed', done);
     },
     open: async () => {
       const counts = await (queue.getJobCountsAsync?.() ?? queue.getJobCounts());

@@ -110,13 +110,13 @@ pub struct Owner {
     /// `None` if the server does not record the options.
     pub dedup: Option<Dedup>,
     /// A job that this one waits for and that will never complete.
-    pub blocked_by: Option<Blocker>,
+    pub blocked_by: Option<Box<Blocker>>,
     /// Whether the search for `blocked_by` ended early, because the flow is too large or part of it cannot be read.
     pub has_unchecked_dependencies: bool,
     /// Whether `blocked_by` has the option that should have made its parent fail.
     pub has_ignored_fail_option: bool,
     /// For a finished job, the limit that its options set on keeping it. Read only for single keys.
-    pub retention: Option<Retention>,
+    pub retention: Option<Box<Retention>>,
 }
 
 /// When a finished job may be removed. The libraries check this only when another job of the queue finishes in the same way.

@@ -77,7 +77,7 @@ impl Key {
     pub fn lasting_block(&self) -> Option<StuckReason<'_>> {
         let owner = self.owner.as_ref().filter(|_| !self.heals_on_next_add)?;
         if owner.state.is_unfinished() {
-            return owner.blocked_by.as_ref().filter(|_| self.ttl_ms.is_none()).map(StuckReason::Blocked);
+            return owner.blocked_by.as_deref().filter(|_| self.ttl_ms.is_none()).map(StuckReason::Blocked);
         }
         match (self.kind, self.expires_at()) {
             // Programs retain completed jobs on purpose, so that each ID runs only once.

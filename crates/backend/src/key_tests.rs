@@ -82,7 +82,7 @@ fn a_renewed_key_is_safe_to_free_only_if_its_owner_failed() {
 #[test]
 fn an_owner_behind_a_failed_job_is_stuck_unless_the_key_expires() {
     let blocker = Blocker { queue: queue(), id: "2".to_owned(), state: Failed, depth: 2 };
-    let owner = Owner { blocked_by: Some(blocker.clone()), ..Owner::new("1", WaitingChildren) };
+    let owner = Owner { blocked_by: Some(Box::new(blocker.clone())), ..Owner::new("1", WaitingChildren) };
     let reason = Some(StuckReason::Blocked(&blocker));
     assert_eq!(judge(&key(owner.clone(), None)), (Verdict::Held, reason));
     assert_eq!(judge(&key(owner.clone(), Some(5))), (Verdict::Held, None));

@@ -64,6 +64,12 @@ named! {
     Schedule: queue,
 }
 
+impl<T: Named> Named for Box<T> {
+    fn rename(&mut self, to: Rename<'_>) {
+        T::rename(self, to);
+    }
+}
+
 impl Named for QueueName {
     fn rename(&mut self, to: Rename<'_>) {
         *self = to(self);

@@ -21,6 +21,7 @@ use crate::scheduler::core_thread;
 use crate::scheduler::inbox::Inbox;
 use crate::scheduler::mailbox::Mailbox;
 use crate::scheduler::turn_runner::{ThreadEnd, TurnRunner};
+use crate::scheduler::watchdog;
 use crate::webhook::delivery::WebhookDispatcher;
 use onceover_engine::EngineConfig;
 use onceover_engine::api::command::Command;
@@ -208,6 +209,7 @@ pub(crate) struct CoreThread {
 impl CoreThread {
     fn run(self, core: AnyCore) {
         let runner = TurnRunner::new(core, Arc::clone(&self.hints), self.handle.shared().time);
+        let _watchdog = watchdog::start(Arc::clone(&self.mailbox));
         let ended = match core_thread::run(runner, &self.mailbox) {
             ThreadEnd::Stopped => BrokerStatus::Stopped,
             ThreadEnd::Failed(failure) => BrokerStatus::Failed {

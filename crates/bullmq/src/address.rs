@@ -47,7 +47,7 @@ pub struct Address {
     pub(crate) login: Login,
     /// Whether a cluster or Sentinel supplied this address, which may then be valid only in their network.
     pub(crate) is_announced: bool,
-    is_local: bool,
+    pub(crate) is_local: bool,
     database: u32,
     nat: Arc<[(Endpoint, Endpoint)]>,
 }

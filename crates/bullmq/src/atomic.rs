@@ -58,7 +58,7 @@ fn is_out_of_memory(response: &Value) -> bool {
     matches!(response, Value::ServerError(error) if error.code() == "OOM")
 }
 
-fn words(command: &Cmd) -> impl Iterator<Item = &[u8]> {
+pub fn words(command: &Cmd) -> impl Iterator<Item = &[u8]> {
     command.args_iter().filter_map(|arg| match arg {
         Arg::Simple(word) => Some(word),
         _ => None,

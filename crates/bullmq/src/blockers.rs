@@ -173,7 +173,8 @@ impl<'a> Search<'a> {
             let owner = &mut self.owners[step.root].0;
             match responses.get(end) {
                 Some(response) => {
-                    owner.blocked_by = owner.blocked_by.take().or_else(|| parse_blocker(step, child, response))
+                    owner.blocked_by =
+                        owner.blocked_by.take().or_else(|| parse_blocker(step, child, response).map(Box::new))
                 }
                 None => owner.has_unchecked_dependencies = true,
             }

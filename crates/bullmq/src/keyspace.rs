@@ -20,7 +20,7 @@ pub struct Keyspace {
 impl Keyspace {
     /// Creates the keyspace for a base such as `bull:orders`. The queue's name follows the last colon.
     pub fn new(base: &str) -> Keyspace {
-        Keyspace { start: format!("{base}:"), prefix_length: base.rfind(':') }
+        Keyspace { start: [base, ":"].concat(), prefix_length: base.rfind(':') }
     }
 
     /// Returns the keyspace as a queue under the default prefix whose name contains a colon, if its base allows that reading.
@@ -31,7 +31,7 @@ impl Keyspace {
 
     /// Returns the Redis key for a fixed name such as `wait`, or for a job ID.
     pub fn key(&self, name: &str) -> String {
-        format!("{}{name}", self.start)
+        [&self.start, name].concat()
     }
 
     /// Returns the Redis key that stores the ID of a deduplication key's owner.

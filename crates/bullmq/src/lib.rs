@@ -25,6 +25,7 @@ mod describe;
 mod detail;
 mod discovery;
 mod duplicates;
+mod each;
 mod error;
 mod event_cache;
 mod event_scan;

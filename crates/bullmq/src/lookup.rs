@@ -70,7 +70,7 @@ async fn read_advice_options(conn: &Connection, key: &mut Key) -> Result<(), Err
     let keep = &options[if owner.state == JobState::Failed { "removeOnFail" } else { "removeOnComplete" }];
     let age_ms = keep["age"].as_f64().map(|seconds| (seconds * 1000.0) as u64);
     let count = keep.as_u64().or(keep["count"].as_u64());
-    owner.retention = age_ms.or(count).map(|_| Retention { age_ms, count });
+    owner.retention = age_ms.or(count).map(|_| Box::new(Retention { age_ms, count }));
     Ok(())
 }
 

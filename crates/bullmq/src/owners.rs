@@ -8,7 +8,7 @@ use crate::keyspace::Keyspace;
 use crate::snapshot::{self, Lists, Snapshot, Target, Unlisted};
 use crate::value::{list, number, text, time_ms};
 use crate::waiting::WaitingJobs;
-use crate::{libraries, mistyped};
+use crate::{each, libraries, mistyped};
 use onceover_backend::budget::batches;
 pub use onceover_backend::scripted::parse_dedup;
 use onceover_backend::{BoxFuture, Error, ErrorKind, JobState, Key, Owner};
@@ -18,6 +18,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Rows read per round trip. Redis serves no other client meanwhile.
 pub const BATCH_SIZE: usize = 50;
+/// The same on the local server, where [`each`] makes a row much cheaper.
+const LOCAL_BATCH_SIZE: usize = 500;
 /// Maximum number of times a key is read again because its owner changed between two commands.
 const RETRIES_MAX: usize = 5;
 /// How often the text of a key appears in the commands that read it and in their responses.
@@ -42,7 +44,7 @@ pub fn read<'a>(
 ) -> BoxFuture<'a, Result<Vec<Key>, Error>> {
     Box::pin(async move {
         let (mut reader, mut unlisted) = (Reader { conn, waiting, found: Vec::new() }, Vec::new());
-        for batch in key_batches(conn, refs, |key_ref| &key_ref.key).await? {
+        for batch in batches_of(batch_size(conn), conn, refs, |key_ref| &key_ref.key).await? {
             let mut held = read_owner_ids(conn, batch, &mut reader.found).await?;
             for attempt in 0..=RETRIES_MAX {
                 let snapshots = snapshot::read(conn, &held, Lists::Skip).await?;
@@ -179,8 +181,22 @@ impl Reader<'_> {
     }
 }
 
+/// Returns how many rows one round trip reads, if it searches no long list.
+pub fn batch_size(conn: &Connection) -> usize {
+    if conn.address.is_local { LOCAL_BATCH_SIZE } else { BATCH_SIZE }
+}
+
 /// Splits keys into batches that fit into one round trip. A key can be as long as a payload.
 pub async fn key_batches<'a, T>(
+    conn: &Connection,
+    keys: &'a [T],
+    text: fn(&T) -> &String,
+) -> Result<Vec<&'a [T]>, Error> {
+    batches_of(BATCH_SIZE, conn, keys, text).await
+}
+
+async fn batches_of<'a, T>(
+    rows_max: usize,
     conn: &Connection,
     keys: &'a [T],
     text: fn(&T) -> &String,
@@ -188,7 +204,7 @@ pub async fn key_batches<'a, T>(
     if keys.is_empty() {
         return Ok(Vec::new());
     }
-    Ok(batches(keys, BATCH_SIZE, conn.headroom().await?.budget(), |key| KEY_COPIES * text(key).len()))
+    Ok(batches(keys, rows_max, conn.headroom().await?.budget(), |key| KEY_COPIES * text(key).len()))
 }
 
 /// Fills in each owner's deduplication options. They stay unknown if the job's options are too large to load.
@@ -231,13 +247,20 @@ async fn read_deferred_versions(conn: &Connection, keys: &mut [Key]) -> Result<(
 
 /// Returns the held keys with their owners' IDs. Free keys that have a deferred add are appended to `found`.
 async fn read_owner_ids(conn: &Connection, refs: &[KeyRef], found: &mut Vec<Key>) -> Result<Vec<Target>, Error> {
+    let rows: Vec<[&str; 2]> = refs.iter().map(|key_ref| [key_ref.keyspace.base(), &key_ref.key]).collect();
+    let push = |commands: &mut Pipeline, [base, key]: [&str; 2]| {
+        let keyspace = Keyspace::new(base);
+        commands.cmd("GET").arg(keyspace.dedup_key(key));
+        commands.cmd("EXISTS").arg(keyspace.deferred_key(key));
+    };
     let mut commands = Pipeline::new();
-    for key_ref in refs {
-        commands.cmd("GET").arg(key_ref.keyspace.dedup_key(&key_ref.key));
-        commands.cmd("EXISTS").arg(key_ref.keyspace.deferred_key(&key_ref.key));
+    let mut responses = Vec::new();
+    match each::try_local(conn, &rows, push).await? {
+        Some(arrays) => responses = each::flatten(arrays),
+        None => rows.iter().for_each(|row| push(&mut commands, *row)),
     }
     commands.cmd("TIME");
-    let responses = conn.query(&commands).await?;
+    responses.extend(conn.query(&commands).await?);
     let now = responses.last().map_or(0, time_ms);
     let mut held = Vec::new();
     for (KeyRef { keyspace, key }, responses) in refs.iter().zip(responses.chunks(2)) {

@@ -14,6 +14,8 @@ use std::time::{Duration, Instant};
 
 /// Maximum `COUNT` of one `SCAN`, which takes about 0.4ms.
 const COUNT_MAX: u64 = 250;
+/// The same on the local server. Its scans are paced by the traffic that the server has, not by [`PAUSE`].
+const LOCAL_COUNT_MAX: u64 = 1_000;
 /// `COUNT` starts at 1, because deduplication keys can be as long as payloads, and grows by this factor.
 const GROWTH: u64 = 4;
 /// Minimum time between two `SCAN` calls: five times the duration of one.
@@ -64,7 +66,9 @@ impl Scanner {
     pub async fn next(&mut self) -> Result<Option<Vec<String>>, Error> {
         let Some(cursor) = self.cursor.clone() else { return Ok(None) };
         // Time that the caller spent on the previous keys counts toward the pause.
-        if let Some(remaining) = self.last_response_at.and_then(|previous| PAUSE.checked_sub(previous.elapsed())) {
+        if !self.conn.address.is_local
+            && let Some(remaining) = self.last_response_at.and_then(|previous| PAUSE.checked_sub(previous.elapsed()))
+        {
             tokio::time::sleep(remaining).await;
         }
         let budget = self.conn.headroom().await?.budget();
@@ -82,7 +86,8 @@ impl Scanner {
         self.scanned += self.count;
         self.longest = list(keys).iter().map(value::size).fold(self.longest, usize::max);
         let fitting = (budget / self.longest) as u64;
-        self.count = (self.count * GROWTH).min(fitting).clamp(1, COUNT_MAX);
+        let count_max = if self.conn.address.is_local { LOCAL_COUNT_MAX } else { COUNT_MAX };
+        self.count = (self.count * GROWTH).min(fitting).clamp(1, count_max);
         self.undecodable = list(keys).iter().filter_map(value::undecodable).map(<[u8]>::to_vec).collect();
         Ok(Some(list(keys).iter().filter_map(text).collect()))
     }

@@ -3,6 +3,7 @@
 
 use crate::atomic;
 use crate::connection::Connection;
+use crate::each;
 use crate::keyspace::Keyspace;
 use crate::owners::job_version;
 use crate::state;
@@ -56,13 +57,35 @@ pub async fn read(conn: &Connection, targets: &[Target], lists: Lists) -> Result
     if targets.is_empty() {
         return Ok(Vec::new());
     }
-    let (mut commands, mut ends) = (Pipeline::new(), Vec::with_capacity(targets.len()));
+    if let Some(results) = try_local(conn, targets, lists).await? {
+        return Ok(targets.iter().zip(results).map(|(target, results)| parse(target, list(&results), lists)).collect());
+    }
+    let mut commands = Pipeline::new();
+    let mut ends = Vec::with_capacity(targets.len());
     for target in targets {
+        commands.cmd("MULTI");
         push_commands(&mut commands, target, lists);
+        commands.cmd("EXEC");
         ends.push(commands.len() - 1);
     }
     let responses = atomic::query(conn, &commands).await?;
     Ok(targets.iter().zip(ends).map(|(target, end)| parse(target, list(&responses[end]), lists)).collect())
+}
+
+async fn try_local(conn: &Connection, targets: &[Target], lists: Lists) -> Result<Option<Vec<Value>>, Error> {
+    let has_keys = targets[0].key.is_some();
+    let mut rows = Vec::with_capacity(targets.len());
+    for Target { keyspace, key, owner } in targets {
+        if key.is_some() != has_keys {
+            return Ok(None);
+        }
+        rows.push([keyspace.base(), key.as_deref().unwrap_or_default(), owner]);
+    }
+    let push = |commands: &mut Pipeline, [base, key, owner]: [&str; 3]| {
+        let key = has_keys.then(|| key.to_owned());
+        push_commands(commands, &Target { keyspace: Keyspace::new(base), key, owner: owner.to_owned() }, lists);
+    };
+    each::try_local(conn, &rows, push).await
 }
 
 /// Returns whether a hash with this name can hold a queue's settings or a schedule. Only a job has a timestamp.
@@ -71,7 +94,6 @@ pub fn may_be_other_hash(id: &str) -> bool {
 }
 
 fn push_commands(commands: &mut Pipeline, Target { keyspace, key, owner }: &Target, lists: Lists) {
-    commands.cmd("MULTI");
     commands.cmd("TIME");
     if let Some(key) = key {
         commands.cmd("PTTL").arg(keyspace.dedup_key(key));
@@ -85,7 +107,6 @@ fn push_commands(commands: &mut Pipeline, Target { keyspace, key, owner }: &Targ
         commands.cmd("LLEN").arg(keyspace.key(name));
         commands.cmd("LPOS").arg(keyspace.key(name)).arg(owner).arg("MAXLEN").arg(SEARCHED_MAX);
     }
-    commands.cmd("EXEC");
 }
 
 fn parse(target: &Target, results: &[Value], lists: Lists) -> Snapshot {

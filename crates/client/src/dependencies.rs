@@ -58,7 +58,7 @@ impl Client {
             let Some(blocker) = search.check(&waiting, depth).await? else { continue };
             // The reads were not atomic. A job that still waits after all of them was waiting throughout.
             if self.state(&waiting).await? == Some(JobState::WaitingChildren) {
-                owner.blocked_by = Some(blocker);
+                owner.blocked_by = Some(Box::new(blocker));
             }
         }
         owner.has_unchecked_dependencies = search.is_incomplete && owner.blocked_by.is_none();

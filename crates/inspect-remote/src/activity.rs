@@ -1,6 +1,7 @@
 //! Tracks when each queue last changed, so that what was read from an idle queue is not read again.
 
-use crate::cache::{Cache, CachedKey, KeyName};
+use crate::cache::{Cache, KeyName};
+use crate::cached_key::CachedKey;
 use onceover_backend::{Instant, JobState, MinuteCount, Omission, QueueName, QueueUpdate, Schedule};
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
@@ -56,8 +57,8 @@ impl Activity {
 
     /// Returns whether a key has had no reported change since it was read. A parent depends on jobs in any queue.
     pub fn is_key_unchanged(&self, held: &CachedKey) -> bool {
-        let is_parent = held.key.owner.as_ref().is_some_and(|owner| owner.state == JobState::WaitingChildren);
-        self.is_unchanged((!is_parent).then_some(&held.key.queue), held.read_at)
+        let is_parent = held.key().owner.as_ref().is_some_and(|owner| owner.state == JobState::WaitingChildren);
+        self.is_unchanged((!is_parent).then_some(&held.queue.name), held.read_at)
     }
 
     /// Returns whether a change has been noticed since a time, or would not have been.

@@ -323,11 +323,11 @@ impl Cache {
         let owner_id = |key: &Key| key.owner.as_ref().map(|owner| self.names.ids.job(&key.queue, &owner.id));
         let held = self
             .named(&row.queue, &row.id_text)
-            .map(|held| &held.key)
+            .map(|held| held.key())
             .find(|key| key.kind == kind && owner_id(key) == row.job_id)?;
         // The log of a remote server can lack the add that reused the ID.
         let added_at = held.owner.as_ref().and_then(|owner| owner.added_at).filter(|_| self.names.ids.0.is_none());
         let is_newer_job = added_at > Some(row.at.saturating_add(CLOCK_SKEW_MAX_MS));
-        Some(with_current_ttl(held, self.now())).filter(|key| key.is_stuck() && !is_newer_job)
+        Some(with_current_ttl(&held, self.now())).filter(|key| key.is_stuck() && !is_newer_job)
     }
 }

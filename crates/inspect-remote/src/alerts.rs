@@ -214,8 +214,8 @@ pub fn check(cache: &Cache) -> Check {
             schedules.cause.get_or_insert_with(|| stop_cause(cause));
         }
     }
-    for (key, since) in cache.postponed_keys() {
-        keys.entry(&key.queue).or_default().entry(AlertKind::PostponedJobs).or_default().add(&key.key, Some(since));
+    for ((queue, key, _), since) in cache.postponed_keys() {
+        keys.entry(queue).or_default().entry(AlertKind::PostponedJobs).or_default().add(key, Some(since));
     }
     let last_search = cache.alerts.last_search.as_ref();
     let metrics = |queue: &Queue| QueueMetrics {

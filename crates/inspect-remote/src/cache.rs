@@ -2,9 +2,11 @@
 
 use crate::activity::Activity;
 use crate::alerts::ConnectionAlerts;
+use crate::cached_key::{CachedKey, CachedQueue, KeyValue};
 use crate::first_read::FirstRead;
 use crate::key_index::KeyIndex;
-use crate::key_limits::{KeyLimits, Tally};
+use crate::key_limits::KeyLimits;
+use crate::key_table::KeyTable;
 use crate::log::Log;
 use crate::omissions::Source;
 use onceover_backend::{
@@ -19,6 +21,7 @@ use onceover_explain::text::key::listed_doubt;
 use onceover_explain::text::words::duration;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// A pending request is reported as an outage after this long.
@@ -57,16 +60,14 @@ pub fn generation(key: &Key) -> u64 {
     hasher.finish() >> 11
 }
 
-#[derive(Debug)]
-pub struct CachedKey {
-    /// Unique number that breaks ties when sorting.
-    pub id: u64,
-    pub key: Key,
-    /// Stored so that sorting can borrow it.
-    pub queue_id: Box<str>,
-    pub read_at: Instant,
-    /// The scan during which the key was last read.
-    scan: u32,
+/// Finds a [`KeyName`] in a hash map without copying it.
+#[derive(Hash)]
+struct BorrowedName<'a>(&'a QueueName, &'a str, KeyKind);
+
+impl hashbrown::Equivalent<KeyName> for BorrowedName<'_> {
+    fn equivalent(&self, (queue, text, kind): &KeyName) -> bool {
+        self.0 == queue && self.1 == text && self.2 == *kind
+    }
 }
 
 /// Counts of a key's adds, as far back as the server's history goes.
@@ -125,13 +126,13 @@ pub struct Cache {
     pub refreshes: crate::refresh_budget::RefreshBudget,
     pub first_read: FirstRead,
     outage: Option<Outage>,
-    pub keys: BTreeMap<KeyName, CachedKey>,
+    pub keys: KeyTable,
     /// Kept only on the local server, as are the libraries.
     pub index: Option<KeyIndex>,
     pub libraries: HashMap<QueueName, System>,
     pub limits: KeyLimits,
     pub omissions: BTreeMap<Source, Vec<Omission>>,
-    pub stats: HashMap<KeyName, Stats>,
+    pub stats: hashbrown::HashMap<KeyName, Stats>,
     /// The size of `stats` after it was last pruned.
     pruned_stats: usize,
     pub names: Names,
@@ -207,9 +208,11 @@ impl Cache {
         for key in batch.rows {
             // The proof that a job ID has blocked no add lasts only as long as its events.
             if key.doubt() == Some(Doubt::UnrecordedAdds)
-                && let Some(held) = self.keys.get_mut(&key_name(&key))
+                && let Some(held) = self.take_key(&key_name(&key))
             {
-                held.key.duplicates.take_if(|adds| adds.count == 0);
+                let mut earlier = held.key().into_owned();
+                earlier.duplicates.take_if(|adds| adds.count == 0);
+                self.put_row(held.id, earlier);
             }
             self.offer_key(key, true);
         }
@@ -225,11 +228,10 @@ impl Cache {
     pub fn end_scan(&mut self, note: Option<String>) {
         let scan = self.scan.number;
         if note.is_none() {
-            for (_, held) in self.keys.extract_if(.., |_, held| held.scan != scan) {
-                self.index.iter_mut().for_each(|index| index.remove(held.id, &held.key));
+            let missing: Vec<u64> = self.keys.values().filter(|held| held.scan != scan).map(|held| held.id).collect();
+            for id in missing {
+                self.take_row(id);
             }
-            self.limits.cached = Tally::default();
-            self.keys.values().for_each(|held| *self.limits.cached.of(&held.key) += 1);
             self.limits.complete_scan();
         }
         (self.scan.is_done, self.scan.note) = (true, note);
@@ -239,73 +241,92 @@ impl Cache {
     /// Stores a key that was requested by name. In a full cache, it replaces the key that was read the longest ago.
     pub fn insert_key(&mut self, mut key: Key) {
         self.names.register(&key.queue);
-        let (scan, read_at, name) = (self.scan.number, Instant::now(), key_name(&key));
-        if let Some(held) = self.keys.get(&name) {
-            key.inherit(&held.key);
+        let earlier = self.keys.row_of(&key).map(|held| held.id).and_then(|id| self.take_row(id));
+        if let Some(held) = &earlier {
+            key.inherit(&held.key());
         }
         if key.kind == KeyKind::JobId {
-            key.duplicates = self.stats(&name).duplicates_of(&key);
+            key.duplicates = self.stats_of(&key).duplicates_of(&key);
         }
-        if let Some(held) = self.keys.get_mut(&name) {
-            if !key.is_unchanged_since(&held.key) || key.is_stuck() != held.key.is_stuck() {
+        if let Some(held) = earlier {
+            if !key.is_unchanged_since(&held.key()) || key.is_stuck() != held.is_stuck() {
                 self.revision += 1;
             }
-            self.limits.uncount(&held.key);
-            *self.limits.cached.of(&key) += 1;
-            if let Some(index) = &mut self.index {
-                index.remove(held.id, &held.key);
-                index.insert(held.id, &key);
-            }
-            (held.key, held.read_at, held.scan) = (key, read_at, scan);
-            return;
+            return self.put_row(held.id, key);
         }
         if !self.limits.has_room_for(&key) {
-            let alike = self.keys.iter().filter(|(_, held)| held.key.is_stuck() == key.is_stuck());
-            let oldest = alike.min_by_key(|(_, held)| held.read_at).map(|(name, _)| name.clone());
-            if let Some(evicted) = oldest.and_then(|name| self.take_key(&name)) {
-                self.limits.record_excess(&evicted.key, false);
+            let alike = self.keys.values().filter(|held| held.is_stuck() == key.is_stuck());
+            let oldest = alike.min_by_key(|held| held.read_at).map(|held| held.id);
+            if let Some(evicted) = oldest.and_then(|id| self.take_row(id)) {
+                self.limits.record_excess(&evicted.key(), false);
             }
         }
-        *self.limits.cached.of(&key) += 1;
         self.last_id += 1;
         self.revision += 1;
-        self.index.iter_mut().for_each(|index| index.insert(self.last_id, &key));
-        self.keys.insert(
-            name,
-            CachedKey { id: self.last_id, queue_id: self.names.ids.queue(&key.queue).into(), key, read_at, scan },
-        );
+        self.put_row(self.last_id, key);
+    }
+
+    fn put_row(&mut self, id: u64, key: Key) {
+        *self.limits.cached.of(&key) += 1;
+        let queue = match self.keys.queues().get(&key.queue) {
+            Some(keys) => Arc::clone(&keys.queue),
+            None => Arc::new(CachedQueue { name: key.queue.clone(), id: self.names.ids.queue(&key.queue).into() }),
+        };
+        let value = match &mut self.index {
+            Some(index) => {
+                index.insert(id, &key);
+                KeyValue::compact(key)
+            }
+            // Without an index, every page reads all keys, and would have to unpack them.
+            None => KeyValue::Whole(Box::new(key)),
+        };
+        self.keys.insert(CachedKey { id, queue, value, read_at: Instant::now(), scan: self.scan.number });
+    }
+
+    fn take_row(&mut self, id: u64) -> Option<CachedKey> {
+        let held = self.keys.remove(id)?;
+        let key = held.key();
+        self.limits.uncount(&key);
+        if let Some(index) = &mut self.index {
+            index.remove(id, &key);
+        }
+        Some(held)
     }
 
     /// Removes a key without reporting it as freed.
     pub fn take_key(&mut self, name: &KeyName) -> Option<CachedKey> {
-        self.keys.remove(name).inspect(|held| {
-            self.limits.uncount(&held.key);
-            self.index.iter_mut().for_each(|index| index.remove(held.id, &held.key));
-        })
+        self.take_row(self.keys.get(name)?.id)
+    }
+
+    /// Returns the names of the rows with these numbers.
+    pub fn names_of(&self, ids: impl Iterator<Item = u64>) -> impl Iterator<Item = KeyName> {
+        ids.filter_map(|id| self.keys.by_id(id)).map(|held| key_name(&held.key()))
     }
 
     pub fn keys_per_queue(&self) -> BTreeMap<&QueueName, u64> {
-        if let Some(index) = &self.index {
-            return index.per_queue.iter().map(|(queue, keys)| (queue, *keys)).collect();
-        }
-        let mut keys = BTreeMap::new();
-        self.keys.keys().for_each(|(queue, ..)| *keys.entry(queue).or_default() += 1);
-        keys
+        self.keys.queues().iter().map(|(name, queue)| (name, queue.row_count())).collect()
     }
 
-    /// Returns the stuck keys and job IDs.
+    /// Returns the stuck keys and job IDs, by name.
     pub fn stuck_keys(&self) -> Vec<&Key> {
-        let held: Vec<&CachedKey> = match &self.index {
-            Some(index) => index.flagged().filter_map(|name| self.keys.get(name)).collect(),
-            None => self.keys.values().collect(),
-        };
-        held.into_iter().map(|held| &held.key).filter(|key| key.is_stuck()).collect()
+        let mut keys = self.flagged_keys(Key::is_stuck);
+        keys.sort_unstable_by_key(|key| (&key.queue, &key.key, key.kind));
+        keys
     }
 
     /// Counts the keys and job IDs that may be stuck, if there are any.
     pub fn doubtful_keys(&self) -> Option<u64> {
-        Some(self.keys.values().filter(|held| listed_doubt(&held.key).is_some()).count() as u64)
-            .filter(|keys| *keys > 0)
+        let count = self.flagged_keys(|key| listed_doubt(key).is_some()).len() as u64;
+        (count > 0).then_some(count)
+    }
+
+    /// Returns the keys that pass a test which only stuck or doubtful keys can pass.
+    pub fn flagged_keys(&self, test: fn(&Key) -> bool) -> Vec<&Key> {
+        let held: Vec<&CachedKey> = match &self.index {
+            Some(index) => index.flagged().filter_map(|id| self.keys.by_id(id)).collect(),
+            None => self.keys.values().collect(),
+        };
+        held.into_iter().filter_map(CachedKey::whole).filter(|key| test(key)).collect()
     }
 
     pub fn insert_queues(&mut self, queues: Vec<Queue>) {
@@ -326,7 +347,7 @@ impl Cache {
     pub fn remove_key(&mut self, name: &KeyName, reason: &'static str) {
         let Some(held) = self.take_key(name) else { return };
         self.freed.truncate(PAGE_ROWS_MAX);
-        let freed = FreedKey { name: name.clone(), generation: generation(&held.key), reason, at: Instant::now() };
+        let freed = FreedKey { name: name.clone(), generation: generation(&held.key()), reason, at: Instant::now() };
         self.freed.push_front(freed);
         self.revision += 1;
     }
@@ -338,18 +359,18 @@ impl Cache {
 
     /// Returns the cached key if it still has the owner that the UI displayed.
     pub fn unchanged(&self, target: &KeyRef) -> Option<&CachedKey> {
-        self.named(&target.queue, &target.key).find(|held| generation(&held.key) == target.generation)
+        self.named(&target.queue, &target.key).find(|held| generation(&held.key()) == target.generation)
     }
 
     /// Returns the cached key and then the cached job ID with this text.
     pub fn named(&self, queue: &str, text: &str) -> impl Iterator<Item = &CachedKey> {
-        let find = |kind| self.keys.get(&(self.names.find(queue)?.clone(), text.to_owned(), kind));
+        let find = |kind| self.keys.find(self.names.find(queue)?, text, kind);
         [KeyKind::Key, KeyKind::JobId].map(find).into_iter().flatten()
     }
 
     /// Returns the cached key with this name, whichever job owns it.
-    pub fn current(&self, key: &KeyRef) -> Option<&Key> {
-        self.named(&key.queue, &key.key).map(|held| &held.key).find(|key| key.kind == KeyKind::Key)
+    pub fn current(&self, key: &KeyRef) -> Option<Key> {
+        self.named(&key.queue, &key.key).map(|held| held.key().into_owned()).find(|key| key.kind == KeyKind::Key)
     }
 
     /// Removes a released key, and keeps a copy so that it can be restored.
@@ -371,6 +392,10 @@ impl Cache {
 
     pub fn stats(&self, name: &KeyName) -> Stats {
         self.stats.get(name).copied().unwrap_or_default()
+    }
+
+    pub fn stats_of(&self, key: &Key) -> Stats {
+        self.stats.get(&BorrowedName(&key.queue, &key.key, key.kind)).copied().unwrap_or_default()
     }
 
     /// Stores adds. `is_backfill` means that they are older than those already stored.
@@ -405,7 +430,7 @@ impl Cache {
         if self.stats.len() < self.pruned_stats + STATS_PRUNE_STEP {
             return;
         }
-        self.stats.retain(|name, stats| stats.last_at >= oldest || self.keys.contains_key(name));
+        self.stats.retain(|name, stats| stats.last_at >= oldest || self.keys.get(name).is_some());
         self.pruned_stats = self.stats.len();
     }
 }

@@ -19,7 +19,7 @@ fn a_scan_removes_keys_that_it_did_not_find() {
     cache.insert_keys(batch(vec![key("b", JobState::Waiting, None)]));
     assert_eq!(cache.keys.len(), 2, "a scan in progress removes nothing");
     cache.end_scan(None);
-    assert_eq!(cache.keys.keys().map(|(_, key, _)| key.as_str()).collect::<Vec<_>>(), ["b"]);
+    assert_eq!(cache.keys.values().map(CachedKey::text).collect::<Vec<_>>(), ["b"]);
 }
 
 #[test]

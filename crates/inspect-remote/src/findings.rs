@@ -110,9 +110,9 @@ impl Connection {
             let cache = self.cache();
             let mut keys = cache.keys.values().peekable();
             while let Some(first) = keys.peek().copied() {
-                let of_queue = patterns.entry(self.origin.ids().queue(&first.key.queue).into_owned()).or_default();
-                while let Some(held) = keys.next_if(|held| held.key.queue == first.key.queue) {
-                    of_queue.record_key(&held.key);
+                let of_queue = patterns.entry(first.queue.id.to_string()).or_default();
+                while let Some(held) = keys.next_if(|held| held.queue.id == first.queue.id) {
+                    of_queue.record_key(held.text());
                 }
             }
             let queues =

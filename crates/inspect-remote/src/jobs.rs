@@ -276,7 +276,8 @@ impl Cache {
 
     fn job_key(&self, job: &Job, key: &str) -> JobKey {
         let name = (job.queue.clone(), key.to_owned(), KeyKind::Key);
-        let held = self.keys.get(&name).map(|held| &held.key);
+        let held = self.keys.get(&name).map(|held| held.key());
+        let held = held.as_deref();
         let owner = held.and_then(|key| key.owner.as_ref());
         let is_owner = owner.is_some_and(|owner| owner.id == job.id);
         JobKey {

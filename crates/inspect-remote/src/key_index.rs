@@ -1,19 +1,17 @@
 //! Indexes the cached keys of the local server, so that the default page and the counts do not take a pass over all of them.
 
-use crate::cache::{KeyName, key_name};
 use onceover_backend::{JobState, Key, KeyKind, QueueName};
 use onceover_explain::api::request::{KeysChip, KeysSort};
 use onceover_explain::api::view::KeyCounts;
 use onceover_explain::rows::key::{EXPIRING, ParsedQuery};
 use onceover_explain::text::key::listed_doubt;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Bound;
 
 /// Refers to keys by their number in the cache.
 #[derive(Debug, Default)]
 pub struct KeyIndex {
-    names: HashMap<u64, KeyName>,
     by_expiry: BTreeSet<(i64, u64)>,
     /// By the hash of the queue and the owner's ID.
     by_owner: BTreeSet<(u64, u64)>,
@@ -21,55 +19,47 @@ pub struct KeyIndex {
     flagged: BTreeSet<u64>,
     /// The keys whose owners wait for other jobs.
     parents: BTreeSet<u64>,
-    pub per_queue: BTreeMap<QueueName, u64>,
     job_ids: u64,
     without_ttl: u64,
 }
 
 impl KeyIndex {
     pub fn insert(&mut self, id: u64, key: &Key) {
-        self.names.insert(id, key_name(key));
         self.by_expiry.insert((key.expires_at().unwrap_or(i64::MAX), id));
         if let Some(owner) = &key.owner {
             self.by_owner.insert((job_hash(&key.queue, &owner.id), id));
             self.flagged.extend((key.is_stuck() || listed_doubt(key).is_some() || owner.abandoned).then_some(id));
             self.parents.extend((owner.state == JobState::WaitingChildren).then_some(id));
         }
-        *self.per_queue.entry(key.queue.clone()).or_default() += 1;
         self.job_ids += u64::from(key.kind == KeyKind::JobId);
         self.without_ttl += u64::from(key.ttl_ms.is_none());
     }
 
     /// `key` must be as it was inserted.
     pub fn remove(&mut self, id: u64, key: &Key) {
-        self.names.remove(&id);
         self.by_expiry.remove(&(key.expires_at().unwrap_or(i64::MAX), id));
         key.owner.iter().for_each(|owner| _ = self.by_owner.remove(&(job_hash(&key.queue, &owner.id), id)));
         self.flagged.remove(&id);
         self.parents.remove(&id);
-        match self.per_queue.get_mut(&key.queue) {
-            Some(keys @ 2..) => *keys -= 1,
-            _ => _ = self.per_queue.remove(&key.queue),
-        }
         self.job_ids -= u64::from(key.kind == KeyKind::JobId);
         self.without_ttl -= u64::from(key.ttl_ms.is_none());
     }
 
-    pub fn flagged(&self) -> impl Iterator<Item = &KeyName> {
-        self.flagged.iter().map(|id| &self.names[id])
+    pub fn flagged(&self) -> impl Iterator<Item = u64> {
+        self.flagged.iter().copied()
     }
 
-    pub fn parents(&self) -> impl Iterator<Item = &KeyName> {
-        self.parents.iter().map(|id| &self.names[id])
+    pub fn parents(&self) -> impl Iterator<Item = u64> {
+        self.parents.iter().copied()
     }
 
-    pub fn owned_by(&self, queue: &QueueName, job: &str) -> impl Iterator<Item = &KeyName> {
+    pub fn owned_by(&self, queue: &QueueName, job: &str) -> impl Iterator<Item = u64> {
         let hash = job_hash(queue, job);
-        self.by_owner.range((hash, 0)..=(hash, u64::MAX)).map(|(_, id)| &self.names[id])
+        self.by_owner.range((hash, 0)..=(hash, u64::MAX)).map(|(_, id)| *id)
     }
 
-    pub fn expiring_before(&self, time: i64) -> impl Iterator<Item = &KeyName> {
-        self.by_expiry.range(..(time, 0)).map(|(_, id)| &self.names[id])
+    pub fn expiring_before(&self, time: i64) -> impl Iterator<Item = u64> {
+        self.by_expiry.range(..(time, 0)).map(|(_, id)| *id)
     }
 
     pub fn next_expiry(&self) -> Option<i64> {
@@ -79,7 +69,7 @@ impl KeyIndex {
     /// `warned` has the keys with alerts that the index does not know.
     pub fn counts(&self, stuck: u64, warned: &BTreeSet<u64>, now: i64) -> KeyCounts {
         KeyCounts {
-            all: self.names.len() as u64,
+            all: self.by_expiry.len() as u64,
             attention: (self.flagged.len() + warned.difference(&self.flagged).count()) as u64,
             stuck,
             expiring: self.expiring_before(now.saturating_add(EXPIRING.0)).count() as u64,
@@ -90,7 +80,7 @@ impl KeyIndex {
     }
 
     /// Returns a few keys that include the requested page and its successor, or `None` unless the query is the default one.
-    pub fn candidates(&self, query: &ParsedQuery, warned: &BTreeSet<u64>) -> Option<Vec<&KeyName>> {
+    pub fn candidates(&self, query: &ParsedQuery, warned: &BTreeSet<u64>) -> Option<Vec<u64>> {
         if !query.filter.is_empty()
             || query.chip != KeysChip::All
             || query.sort != KeysSort::Attention
@@ -106,7 +96,7 @@ impl KeyIndex {
             .range((start, Bound::Unbounded))
             .filter(|(_, id)| !self.flagged.contains(id) && !warned.contains(id));
         let ids = self.flagged.union(warned).chain(rest.take(query.page.limit + 1).map(|(_, id)| id));
-        Some(ids.map(|id| &self.names[id]).collect())
+        Some(ids.copied().collect())
     }
 }
 

@@ -1,6 +1,6 @@
 //! Limits the keys that a connection caches, counts those beyond the limit, and finds them on the server when they are searched for.
 
-use crate::cache::{Cache, key_name};
+use crate::cache::Cache;
 use crate::connection::Connection;
 use onceover_backend::{Backend, Error, ErrorKind, Instant, Key, QueueName};
 use onceover_explain::query::filter::{literal_values, typed_keys};
@@ -106,7 +106,7 @@ impl KeyLimits {
 impl Cache {
     /// Stores a key that a scan or an add has found, unless the cache is full.
     pub fn offer_key(&mut self, key: Key, is_scanned: bool) {
-        let is_cached = self.keys.contains_key(&key_name(&key));
+        let is_cached = self.keys.row_of(&key).is_some();
         if is_cached || self.limits.has_room_for(&key) {
             self.limits.unscanned += u64::from(!is_cached && !is_scanned);
             self.insert_key(key);

@@ -1,7 +1,7 @@
 //! What the Keys screen of a connection shows above its list.
 
 use crate::cache::Cache;
-use onceover_backend::{KeyKind, Verdict};
+use onceover_backend::{Key, KeyKind, Verdict};
 use onceover_engine::time::Millis;
 use onceover_explain::api::view::{KeyScan, StuckKeys};
 use onceover_explain::text::key::stuck_rows;
@@ -9,14 +9,14 @@ use onceover_explain::text::words::{count, plural, recent_period};
 
 /// Summarizes the stuck keys, if there are any.
 pub fn stuck(cache: &Cache) -> Option<StuckKeys> {
-    let stuck = cache.keys.iter().filter(|(_, held)| held.key.is_stuck());
+    let stuck = cache.flagged_keys(Key::is_stuck);
     let (mut keys, mut deduplicated, mut since) = (cache.limits.excess.stuck as u64, 0, i64::MAX);
     let (mut job_ids, mut releasable, mut can_expire) = (0, 0, false);
-    for (name, held) in stuck {
-        let stats = cache.stats(name);
-        job_ids += u64::from(held.key.kind == KeyKind::JobId);
-        releasable += u64::from(held.key.verdict() == Verdict::Stray);
-        can_expire |= held.key.ttl_ms.is_some();
+    for key in stuck {
+        let stats = cache.stats_of(key);
+        job_ids += u64::from(key.kind == KeyKind::JobId);
+        releasable += u64::from(key.verdict() == Verdict::Stray);
+        can_expire |= key.ttl_ms.is_some();
         (keys, deduplicated) = (keys + 1, deduplicated + stats.deduplicated);
         if stats.deduplicated > 0 {
             since = since.min(stats.since);

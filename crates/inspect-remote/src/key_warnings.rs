@@ -33,18 +33,18 @@ impl Cache {
     pub fn keys_with_warnings(&self) -> BTreeSet<u64> {
         let warned = |(name, stats): (&KeyName, &Stats)| {
             let (held, mut codes) = (self.keys.get(name)?, AlertCodes::default());
-            self.warning_facts(&held.key, *stats).insert_codes(&mut codes);
+            self.warning_facts(&held.key(), *stats).insert_codes(&mut codes);
             (!codes.is_empty()).then_some(held.id)
         };
         self.stats.iter().filter_map(warned).collect()
     }
 
     /// Returns each key whose job is still being replaced, and since when it has been replaced too often.
-    pub fn postponed_keys(&self) -> impl Iterator<Item = (&Key, i64)> {
+    pub fn postponed_keys(&self) -> impl Iterator<Item = (&KeyName, i64)> {
         self.stats.iter().filter_map(|(name, stats)| {
             let since = stats.postponed_since.filter(|_| self.now() - stats.last_at <= POSTPONED_WITHIN.0)?;
-            let key = &self.keys.get(name)?.key;
-            self.warning_facts(key, *stats).is_unstarted.then_some((key, since))
+            let key = self.keys.get(name)?.key();
+            self.warning_facts(&key, *stats).is_unstarted.then_some((name, since))
         })
     }
 }

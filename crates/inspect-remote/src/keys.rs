@@ -1,6 +1,7 @@
 //! Lists the cached keys of a remote connection, and returns the details of one.
 
-use crate::cache::{Cache, CachedKey, FreedKey, KeyName, Stats, generation, key_name, with_current_ttl};
+use crate::cache::{Cache, FreedKey, KeyName, Stats, generation, key_name, with_current_ttl};
+use crate::cached_key::CachedKey;
 use crate::connection::Connection;
 use crate::{key_limits, why};
 use onceover_actions::keys as actions;
@@ -54,7 +55,7 @@ pub async fn page(connection: &Connection, query: &KeysQuery) -> Result<KeysPage
         let mut outdated: Vec<&CachedKey> = visible.filter(is_outdated).collect();
         outdated.sort_unstable_by_key(|held| held.read_at);
         let limit = if cache.outage().is_some() { 0 } else { REFRESH_ROWS_MAX };
-        (cached, outdated.into_iter().take(limit).map(|held| held.key.clone()).collect())
+        (cached, outdated.into_iter().take(limit).map(|held| held.key().into_owned()).collect())
     };
     if outdated.is_empty() {
         return Ok(cached);
@@ -69,16 +70,17 @@ pub async fn page(connection: &Connection, query: &KeysQuery) -> Result<KeysPage
 fn cached_page(cache: &Cache, parsed: &ParsedQuery) -> (KeysPage, Vec<KeyName>) {
     let candidates = cache.index.as_ref().and_then(|index| index.candidates(parsed, &cache.keys_with_warnings()));
     let (rows, undecided) = match &candidates {
-        Some(names) => cache.filtered(parsed, names.iter().filter_map(|name| cache.keys.get_key_value(*name))),
-        None => cache.filtered(parsed, cache.keys.iter()),
+        Some(ids) => cache.filtered(parsed, ids.iter().filter_map(|id| cache.keys.by_id(*id))),
+        None => cache.filtered(parsed, cache.keys.values()),
     };
     let total = if candidates.is_some() { cache.keys.len() } else { rows.len() } as u64;
     let (rows, next) = parsed.page.select(rows);
+    let names: Vec<KeyName> = cache.names_of(rows.into_iter().map(|(_, id)| id)).collect();
     let counts = cache.counts();
     let page = KeysPage {
         revision: cache.revision,
         now: cache.now(),
-        rows: rows.iter().filter_map(|(_, name)| cache.row(name)).collect(),
+        rows: names.iter().filter_map(|name| cache.row(name)).collect(),
         next: next.map(|last| last.cursor()),
         note: undecided_note(undecided, "key"),
         total,
@@ -86,15 +88,15 @@ fn cached_page(cache: &Cache, parsed: &ParsedQuery) -> (KeysPage, Vec<KeyName>) 
         ended: freed_keys(cache),
         counts,
     };
-    (page, rows.into_iter().map(|(_, name)| name.clone()).collect())
+    (page, names)
 }
 
 /// Rereads a key or job ID and returns its details.
 pub async fn open(connection: &Connection, queue: &str, key: &str, is_job_id: bool) -> Result<KeyDetail, ApiError> {
     let (qualified, before) = {
         let cache = connection.cache();
-        let held = cache.named(queue, key).find(|held| !is_job_id || held.key.kind == BackendKind::JobId);
-        (cache.names.qualified(queue), held.map(|held| held.key.clone()))
+        let held = cache.named(queue, key).find(|held| !is_job_id || held.kind() == BackendKind::JobId);
+        (cache.names.qualified(queue), held.map(|held| held.key().into_owned()))
     };
     let now = match &before {
         Some(before) => connection.backend.refresh_keys(std::slice::from_ref(before)).await?.pop().flatten(),
@@ -208,12 +210,12 @@ fn freed_keys(cache: &Cache) -> Vec<ReleasedKey> {
 impl Cache {
     fn key_facts<'a>(
         &'a self,
-        name: &'a KeyName,
         held: &'a CachedKey,
+        key: &'a Key,
         now: i64,
     ) -> KeyFacts<'a, impl Fn() -> (BackendState, Option<Strategy>)> {
-        let (key, stats) = (&held.key, self.stats(name));
-        let mut facts = key_facts(key, self.names.label(&key.queue, &held.queue_id), now);
+        let stats = self.stats_of(key);
+        let mut facts = key_facts(key, self.names.label(&key.queue, &held.queue.id), now);
         self.warning_facts(key, stats).insert_codes(&mut facts.alerts);
         KeyFacts {
             id: held.id,
@@ -225,20 +227,21 @@ impl Cache {
         }
     }
 
-    /// Returns the matching keys, unsorted, and the number of keys for which the filter depends on an unknown value.
+    /// Returns the numbers of the matching keys, unsorted, and the number of keys for which the filter depends on an unknown value.
     fn filtered<'a>(
         &'a self,
         parsed: &ParsedQuery,
-        keys: impl Iterator<Item = (&'a KeyName, &'a CachedKey)>,
-    ) -> (Vec<(Rank<'a>, &'a KeyName)>, u64) {
+        keys: impl Iterator<Item = &'a CachedKey>,
+    ) -> (Vec<(Rank<'a>, u64)>, u64) {
         // Connections have no Warnings tab. Their links to stuck keys use its chip.
         let chip =
             if parsed.chip == KeysChip::Attention && self.index.is_none() { KeysChip::Stuck } else { parsed.chip };
         let (now, mut rows, mut undecided) = (self.now(), Vec::new(), 0);
-        for (name, held) in keys {
-            let facts = self.key_facts(name, held, now);
+        for held in keys {
+            let key = held.key();
+            let facts = self.key_facts(held, &key, now);
             match if facts.is_in(chip) { parsed.filter.decide(&facts) } else { Some(false) } {
-                Some(true) => rows.push((facts.rank(parsed), name)),
+                Some(true) => rows.push((facts.rank_borrowing(parsed, held.text(), &held.queue.id), held.id)),
                 Some(false) => {}
                 None => undecided += 1,
             }
@@ -251,7 +254,9 @@ impl Cache {
             return index.counts(self.limits.cached.stuck as u64, &self.keys_with_warnings(), self.now());
         }
         let (now, mut counts) = (self.now(), KeyCounts { all: self.keys.len() as u64, ..KeyCounts::default() });
-        for facts in self.keys.iter().map(|(name, held)| self.key_facts(name, held, now)) {
+        for held in self.keys.values() {
+            let key = held.key();
+            let facts = self.key_facts(held, &key, now);
             counts.stuck += u64::from(facts.is_in(KeysChip::Stuck));
             counts.job_ids += u64::from(facts.is_in(KeysChip::JobIds));
             counts.expiring += u64::from(facts.is_in(KeysChip::Expiring));
@@ -263,23 +268,25 @@ impl Cache {
     /// Returns up to `max` matching keys for a bulk release, in the query's order, and whether there are more.
     pub fn matching(&self, parsed: &ParsedQuery, max: usize) -> (Vec<Key>, bool) {
         // Releasing a renewed or blocked key can run a job twice, so a bulk release has to ask for it with the `Stuck` chip.
-        let is_selected = |key: &&Key| parsed.chip != KeysChip::Attention || key.verdict() == Verdict::Stray;
-        let (mut rows, _) = self.filtered(parsed, self.keys.iter());
+        let is_selected = |key: &Key| parsed.chip != KeysChip::Attention || key.verdict() == Verdict::Stray;
+        let (mut rows, _) = self.filtered(parsed, self.keys.values());
         rows.sort_unstable();
-        let keys = rows.iter().filter_map(|(_, name)| Some(&self.keys.get(name)?.key));
+        let keys = rows.iter().filter_map(|(_, id)| Some(self.keys.by_id(*id)?.key().into_owned()));
         let mut keys = keys.filter(|key| key.kind == BackendKind::Key).filter(is_selected);
-        (keys.by_ref().take(max).cloned().collect(), keys.next().is_some())
+        (keys.by_ref().take(max).collect(), keys.next().is_some())
     }
 
     pub fn row(&self, name: &KeyName) -> Option<KeyRow> {
         let (held, stats, now) = (self.keys.get(name)?, self.stats(name), self.now());
-        let key = Key { duplicates: stats.duplicates_of(&held.key), ..with_current_ttl(&held.key, now) };
-        let (facts, warnings) = (self.key_facts(name, held, now), self.warning_facts(&key, stats));
+        let cached = held.key();
+        let key = Key { duplicates: stats.duplicates_of(&cached), ..with_current_ttl(&cached, now) };
+        let facts = self.key_facts(held, &cached, now);
+        let warnings = self.warning_facts(&key, stats);
         let warnings = facts.alerts.iter().filter_map(|code| warnings.alert(code, None));
         let row = facts.row(generation(&key), alert(&key, stats).into_iter().chain(warnings).collect());
         // The TTL in the job's options no longer applies if the user has removed it or set a longer one.
         let applies =
-            |ttl: &i64| self.names.ids.0.is_none() || held.key.ttl_ms.is_some_and(|left| left <= ttl.unsigned_abs());
+            |ttl: &i64| self.names.ids.0.is_none() || cached.ttl_ms.is_some_and(|left| left <= ttl.unsigned_abs());
         Some(KeyRow {
             ttl_ms: row.ttl_ms.filter(applies),
             holder: Some(holder(&key)),

@@ -1,7 +1,7 @@
 //! Keeps the cache of a local Redis database current. Nothing is polled: the server reports which Redis keys have changed, and only the
 //! rows that depend on them are read again.
 
-use crate::cache::{Cache, KeyName, key_name};
+use crate::cache::{Cache, KeyName};
 use crate::connection::Connection;
 use crate::key_index::KeyIndex;
 use crate::omissions::Source;
@@ -50,6 +50,8 @@ pub struct LocalReader {
     scan: Option<Box<dyn Pages<Key>>>,
     /// Whether keys may have changed unnoticed since the last scan began.
     needs_scan: bool,
+    /// Whether so many keys have changed since then that the server could not list them.
+    is_scan_outdated: bool,
 }
 
 impl LocalReader {
@@ -61,7 +63,7 @@ impl LocalReader {
         connection.origin = Origin::Local { broker, database };
         connection.cache().names.ids = connection.origin.ids();
         connection.cache().index = Some(KeyIndex::default());
-        LocalReader { connection: Arc::new(connection), scan: None, needs_scan: true }
+        LocalReader { connection: Arc::new(connection), scan: None, needs_scan: true, is_scan_outdated: false }
     }
 
     /// Reads the queues, and the keys that have changed. Returns the number of rows that it read.
@@ -83,6 +85,7 @@ impl LocalReader {
             self.needs_scan |= !read_failed_ids(connection, changed().collect()).await?;
         } else {
             self.needs_scan = true;
+            self.is_scan_outdated = true;
             connection.cache().scan.is_done = false;
             names = names.into_iter().take(EXTRA_KEYS_MAX).collect();
         }
@@ -108,6 +111,13 @@ impl LocalReader {
         self.needs_scan || self.scan.is_some()
     }
 
+    /// Abandons a scan that began before a bulk change, because another scan has to follow it anyway.
+    pub fn drop_outdated_scan(&mut self) {
+        if self.is_scan_outdated {
+            self.scan = None;
+        }
+    }
+
     /// Reads the next page of a scan of all keys.
     ///
     /// # Errors
@@ -116,6 +126,7 @@ impl LocalReader {
         let connection = &*self.connection;
         let scan = self.scan.get_or_insert_with(|| {
             self.needs_scan = false;
+            self.is_scan_outdated = false;
             connection.cache().begin_scan();
             connection.backend.scan_keys(None, JobIdScope::All)
         });
@@ -195,16 +206,19 @@ impl Cache {
         let mut duplicated = BTreeSet::new();
         for add in adds.iter().filter(|add| add.error.is_none() && (add.key.is_some() || add.custom_id.is_some())) {
             let (Some(queue), decision) = (self.names.find(&add.queue), add.backend_decision()) else { continue };
-            let named = |text: &Option<Box<str>>, kind| Some((queue.clone(), text.as_deref()?.to_owned(), kind));
+            let named = |text: Option<&str>, kind| Some((queue.clone(), text?.to_owned(), kind));
             let name = match decision {
                 Decision::Created if !self.stats.is_empty() => {
-                    let names = [named(&add.key, KeyKind::Key), named(&add.custom_id, KeyKind::JobId)];
+                    let names =
+                        [named(add.key.as_deref(), KeyKind::Key), named(add.custom_id.as_deref(), KeyKind::JobId)];
                     names.iter().flatten().for_each(|name| _ = self.stats.remove(name));
                     None
                 }
                 Decision::Created | Decision::Unknown => None,
-                Decision::ExistingJobId => named(&add.job, KeyKind::JobId).filter(|name| schedule(&name.1).is_none()),
-                _ => named(&add.key, KeyKind::Key),
+                Decision::ExistingJobId => {
+                    named(add.job.as_deref(), KeyKind::JobId).filter(|name| schedule(&name.1).is_none())
+                }
+                _ => named(add.key.as_deref(), KeyKind::Key),
             };
             let Some(name) = name else { continue };
             if !duplicated.contains(&name) {
@@ -230,19 +244,19 @@ impl Cache {
             let key = rest.strip_prefix("de:").or(rest.strip_prefix("dn:"));
             names.extend(key.map(|key| (queue.clone(), key.to_owned(), KeyKind::Key)));
             let job = rest.strip_suffix(":lock").unwrap_or(rest);
-            names.extend(index.owned_by(queue, job).cloned());
+            names.extend(self.names_of(index.owned_by(queue, job)));
             names.extend(
                 Some((queue.clone(), job.to_owned(), KeyKind::JobId)).filter(|name| self.stats.contains_key(name)),
             );
         }
-        names.extend(index.parents().take(if is_changed { EXTRA_KEYS_MAX } else { 0 }).cloned());
+        names.extend(self.names_of(index.parents().take(if is_changed { EXTRA_KEYS_MAX } else { 0 })));
         (names, is_changed && index.parents().nth(EXTRA_KEYS_MAX).is_some())
     }
 
     /// Returns each key as it is cached, or else without details.
     fn rows_to_read(&self, names: BTreeSet<KeyName>) -> Vec<Key> {
         let row = |name: KeyName| match (self.keys.get(&name), name) {
-            (Some(held), _) => held.key.clone(),
+            (Some(held), _) => held.key().into_owned(),
             (None, (queue, key, KeyKind::Key)) => Key::new(queue, key, None, 0),
             (None, (queue, id, KeyKind::JobId)) => Key::job_id(queue, Owner::new(id, JobState::Gone), 0),
         };
@@ -255,7 +269,8 @@ impl Connection {
     pub fn advance_to(&self, now: i64) -> bool {
         let mut cache = self.cache();
         cache.record_response(now);
-        let expired: Vec<KeyName> = cache.index.iter().flat_map(|index| index.expiring_before(now)).cloned().collect();
+        let expired: Vec<KeyName> =
+            cache.names_of(cache.index.iter().flat_map(|index| index.expiring_before(now))).collect();
         expired.iter().for_each(|name| cache.remove_key(name, "expired"));
         !expired.is_empty()
     }
@@ -279,17 +294,6 @@ impl Connection {
         let cache = self.cache();
         let scanning = || "Many BullMQ keys have changed, and they have not all been read yet.".to_owned();
         if cache.scan.is_done { cache.missing_keys_note() } else { Some(scanning()) }
-    }
-
-    /// Returns the cached keys and job IDs, with the duplicates that the add log has counted.
-    #[must_use]
-    pub fn cached_keys(&self) -> Vec<Key> {
-        let cache = self.cache();
-        let current = |key: &Key| Key {
-            duplicates: cache.stats(&key_name(key)).duplicates_of(key),
-            ..crate::cache::with_current_ttl(key, cache.now())
-        };
-        cache.keys.values().map(|held| current(&held.key)).collect()
     }
 
     #[must_use]

@@ -1,7 +1,7 @@
 //! Polls a server incrementally: new adds and changed queues first, then older adds and the key scan in turns. Resumes after an
 //! error.
 
-use crate::cache::CachedKey;
+use crate::cached_key::CachedKey;
 use crate::connection::Connection;
 use crate::omissions::Source;
 use onceover_backend::{Add, AddsMode, Backend, BoxFuture, Error, ErrorKind, Instant, Key, Page, Pages, QueueUpdate};
@@ -301,7 +301,7 @@ impl Poller {
         let (mut outdated, unchanged): (Vec<Key>, Vec<Key>) = {
             let cache = connection.cache();
             let is_unchanged = |held: &&CachedKey| cache.activity.is_key_unchanged(held);
-            let mut stuck: Vec<&CachedKey> = cache.keys.values().filter(|held| held.key.is_stuck()).collect();
+            let mut stuck: Vec<&CachedKey> = cache.keys.values().filter(|held| held.is_stuck()).collect();
             let first = self.stuck_checked % stuck.len().max(1);
             stuck.rotate_left(first);
             stuck.truncate(REMOTE_BATCH_SIZE);
@@ -313,7 +313,7 @@ impl Poller {
             unchanged.extend(visible.filter(is_unchanged));
             unchanged.sort_unstable_by_key(|held| held.id);
             unchanged.dedup_by_key(|held| held.id);
-            let keys = |held: Vec<&CachedKey>| held.into_iter().map(|held| held.key.clone()).collect();
+            let keys = |held: Vec<&CachedKey>| held.into_iter().map(|held| held.key().into_owned()).collect();
             (keys(outdated), keys(unchanged))
         };
         if !unchanged.is_empty() {

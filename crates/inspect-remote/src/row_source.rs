@@ -122,8 +122,8 @@ impl RowSource for Connection {
     async fn find_keys(&self, refs: &[KeyRef]) -> Result<Vec<FoundKey>, ApiError> {
         let cache = self.cache();
         let find = |named| match cache.unchanged(named) {
-            Some(held) => FoundKey::SameOwner(held.key.clone()),
-            None => cache.current(named).cloned().map_or(FoundKey::Free, FoundKey::OtherOwner),
+            Some(held) => FoundKey::SameOwner(held.key().into_owned()),
+            None => cache.current(named).map_or(FoundKey::Free, FoundKey::OtherOwner),
         };
         Ok(refs.iter().map(find).collect())
     }

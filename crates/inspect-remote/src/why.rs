@@ -36,7 +36,7 @@ impl Connection {
             .queues
             .keys()
             .flat_map(|queue| [KeyKind::Key, KeyKind::JobId].map(|kind| (queue.clone(), text.to_owned(), kind)));
-        names.filter_map(|name| Some(cache.keys.get(&name)?.key.clone())).collect()
+        names.filter_map(|name| Some(cache.keys.get(&name)?.key().into_owned())).collect()
     }
 }
 
@@ -86,7 +86,7 @@ pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diag
     let names = flow_names(connection, key).await?;
     shorten(&mut diagnosis, key, names.as_ref().map(|names| names.each_ref().map(String::as_str)));
     let mut cache = connection.cache();
-    let child = key.owner.as_ref().and_then(|owner| owner.blocked_by.as_ref());
+    let child = key.owner.as_ref().and_then(|owner| owner.blocked_by.as_deref());
     child.iter().map(|child| &child.queue).chain([&key.queue]).for_each(|queue| cache.names.register(queue));
     for fix in &mut diagnosis.fixes {
         fix.job = qualified_id(&cache.names.id(&fix.queue), &fix.job);
@@ -97,7 +97,7 @@ pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diag
 /// Returns the names of a key's owner and of the failed job that blocks it.
 async fn flow_names(connection: &Connection, key: &Key) -> Result<Option<[String; 2]>, ApiError> {
     let Some(owner) = &key.owner else { return Ok(None) };
-    let Some(child) = owner.blocked_by.as_ref().filter(|child| child.state == JobState::Failed) else {
+    let Some(child) = owner.blocked_by.as_deref().filter(|child| child.state == JobState::Failed) else {
         return Ok(None);
     };
     let owner = connection.backend.job(&key.queue.to_string(), &owner.id).await?;

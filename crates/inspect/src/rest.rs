@@ -11,7 +11,7 @@ use crate::server::redis_lists::{add_row, key_row};
 use crate::why::{address, ask_broker};
 use crate::{Inspector, LocalServer};
 use onceover_actions::why::{self, server::predict};
-use onceover_backend::{Backend, BoxFuture, JobState, Key, KeyKind, Queue, QueueName, QueueSystem};
+use onceover_backend::{Backend, BoxFuture, JobState, Key, Queue, QueueName, QueueSystem};
 use onceover_broker::CoreView;
 use onceover_broker::observe::prometheus::RedisQueue;
 use onceover_explain::api::request::{JobsQuery, QueueQuery};
@@ -20,10 +20,11 @@ use onceover_explain::api::view::{ApiError, ApiErrorCode, JobRow, Reply};
 use onceover_explain::query::limits::PAGE_ROWS_MAX;
 use onceover_explain::rows::values::split_qualified_id;
 use onceover_explain::text::decision::advice;
+use onceover_inspect_remote::{Connection, QueueKeyCounts};
 use onceover_wire::request::Systems;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::sync::Arc;
 
 type Result<T> = std::result::Result<T, ApiError>;
 
@@ -102,9 +103,11 @@ pub fn explain_adds(core: &CoreView<'_>, page: &mut Value) {
     }
 }
 
-/// The keys and blocking job IDs, each under the cursor that continues after it.
+/// The keys and blocking job IDs. A key can be too long for a URL, so they are listed by their hashes, which are the cursors.
 pub struct Keys {
-    rows: BTreeMap<String, Key>,
+    /// Each database, with its selected queues.
+    sources: Vec<(QueueSystem, Arc<Connection>, Vec<QueueName>)>,
+    total: u64,
     /// Why the list may be incomplete.
     pub note: Option<String>,
 }
@@ -114,38 +117,51 @@ impl Keys {
     pub const START: &str = "bullmq:";
 
     pub async fn read(server: &LocalServer, queue: Option<&str>) -> Result<Keys> {
-        let mut keys = Keys { rows: BTreeMap::new(), note: None };
+        let mut keys = Keys { sources: Vec::new(), total: 0, note: None };
         for (system, connection) in server.databases().await? {
             keys.note = keys.note.or(connection.incomplete_keys_note());
-            for key in connection.cached_keys() {
-                let key = Key { queue: labeled(system, &key.queue), ..key };
-                if key.owner.is_some() && queue.is_none_or(|queue| QueueSystem::selects(queue, &key.queue.name)) {
-                    // A key can be too long for a URL, so the cursor is its hash.
-                    let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one((&key.queue, key.kind, &key.key));
-                    keys.rows.insert(format!("{}{hash:016x}", Keys::START), key);
+            let mut selected = Vec::new();
+            for (name, counts) in connection.key_counts() {
+                if queue.is_none_or(|queue| QueueSystem::selects(queue, &labeled(system, &name).name)) {
+                    keys.total += counts.held_keys + counts.job_ids;
+                    selected.push(name);
                 }
             }
+            keys.sources.push((system, connection, selected));
         }
         Ok(keys)
     }
 
     #[must_use]
     pub fn total(&self) -> usize {
-        self.rows.len()
+        self.total as usize
     }
 
     /// Returns a page, and the cursor of the next one.
-    #[must_use]
-    pub fn page(&self, after: &str, offset: usize, limit: usize) -> (Vec<Value>, Option<String>) {
-        let mut rest = self.rows.iter().filter(|(cursor, _)| cursor.as_str() > after).skip(offset);
-        let page: Vec<_> = rest.by_ref().take(limit).collect();
-        let next = rest.next().map(|_| page.last().map_or(after, |(cursor, _)| cursor).to_owned());
-        let rows = page.into_iter().filter_map(|(_, key)| {
-            let mut row = key.queue.in_json(key_row(key)?);
+    pub fn page(&self, after: &str, offset: usize, limit: usize) -> Result<(Vec<Value>, Option<String>)> {
+        let invalid = |_| bad_request("after must be the `next` of an earlier page");
+        let start = match after.trim_start_matches(Keys::START) {
+            "" => None,
+            hash => Some(u64::from_str_radix(hash, 16).map_err(invalid)?),
+        };
+        let end = offset.saturating_add(limit);
+        let mut found = Vec::new();
+        for (system, connection, queues) in &self.sources {
+            let rows = connection.keys_after(queues, start, end.saturating_add(1));
+            found.extend(rows.into_iter().map(|(hash, id)| (hash, id, *system, connection)));
+        }
+        found.sort_by_key(|(hash, ..)| *hash);
+        let mut rows = Vec::new();
+        let mut cursor = after.to_owned();
+        for &(hash, id, system, connection) in found.iter().take(end).skip(offset) {
+            cursor = format!("{}{hash:016x}", Keys::START);
+            let Some(key) = connection.cached_key(id) else { continue };
+            let key = Key { queue: labeled(system, &key.queue), ..key };
+            let Some(mut row) = key_row(&key).map(|row| key.queue.in_json(row)) else { continue };
             row["kind"] = key.kind.as_str().into();
-            Some(row)
-        });
-        (rows.collect(), next)
+            rows.push(row);
+        }
+        Ok((rows, (found.len() > end).then_some(cursor)))
     }
 }
 
@@ -248,19 +264,14 @@ pub fn metrics(server: &LocalServer) -> BoxFuture<'_, Result<Vec<RedisQueue>>> {
         };
         let mut rows = Vec::new();
         for (system, connection) in databases {
-            let (is_complete, mut counts) =
-                (connection.incomplete_keys_note().is_none(), BTreeMap::<QueueName, (u64, u64)>::new());
-            for key in connection.cached_keys() {
-                let (held, stuck) = counts.entry(key.queue.clone()).or_default();
-                *held += u64::from(key.kind == KeyKind::Key && key.owner.is_some());
-                *stuck += u64::from(key.is_stuck());
-            }
+            let is_complete = connection.incomplete_keys_note().is_none();
+            let mut counts = connection.key_counts();
             rows.extend(connection.cache().queues.values().map(|queue| {
-                let (held, stuck) = counts.remove(&queue.name).unwrap_or_default();
+                let QueueKeyCounts { held_keys, stuck, .. } = counts.remove(&queue.name).unwrap_or_default();
                 RedisQueue {
                     local_id: labeled(system, &queue.name).name,
                     jobs: queue.counts.clone(),
-                    keys: is_complete.then_some(held),
+                    keys: is_complete.then_some(held_keys),
                     stuck_keys: (is_complete || stuck > 0).then_some(stuck),
                 }
             }));

@@ -7,6 +7,7 @@ use crate::resp::{Encoder, Parser, Protocol};
 use hashbrown::HashMap;
 use onceover_broker::Rate;
 use onceover_broker::common::client::Client as Identity;
+use onceover_broker::common::long_wait::LongWait;
 use onceover_keyspace::{Bytes, Wait};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -57,6 +58,9 @@ pub(crate) struct Client {
     pub(crate) requeued: VecDeque<Request>,
     /// The first of them cannot run until the storage is writable.
     pub(crate) waits_for_storage: bool,
+    /// The client has requests that the server could not run yet.
+    pub(crate) is_paused: bool,
+    pub(crate) long_wait: LongWait,
     pub(crate) input: Input,
     pub(crate) output: Output,
     /// Whether the client is in the list of those with output that is not sealed yet.

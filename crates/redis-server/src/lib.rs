@@ -22,6 +22,7 @@ mod service;
 mod socket;
 mod state;
 mod testing;
+mod watchdog;
 
 pub use crate::client::{ClientId, Entrance};
 pub use crate::host::{CommitError, DataVersion, Host};

@@ -2,7 +2,7 @@
 
 use crate::port::{Acceptor, OpenPort};
 use crate::socket::{self, Shared};
-use crate::{CommitError, Entrance, Host, Limits, Server, group_commit};
+use crate::{CommitError, Entrance, Host, Limits, Server, group_commit, watchdog};
 use onceover_broker::RedisConnection;
 use onceover_broker::common::limits::LOCK_TIMEOUT;
 use onceover_keyspace::{Error, Keyspace};
@@ -62,6 +62,7 @@ impl Listener {
             let serve = async {
                 let shared = open(host, limits).await?;
                 spawn_local(admit(Rc::clone(&shared), arrivals));
+                spawn_local(watchdog::run(Rc::clone(&shared)));
                 let _ = ready.send(Ok(()));
                 commit_until_stopped(&shared, requests).await;
                 close(&shared).await;

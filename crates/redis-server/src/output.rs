@@ -10,6 +10,8 @@ pub(crate) struct Output {
     sent: usize,
     released: usize,
     sealed: usize,
+    /// All bytes that have ever been released.
+    pub(crate) released_total: u64,
     /// The requests whose replies are not released yet, and how many of them are sealed.
     requests: VecDeque<Request>,
     sealed_requests: usize,
@@ -28,6 +30,7 @@ impl Output {
     }
 
     pub(crate) fn release(&mut self) {
+        self.released_total += (self.sealed - self.released) as u64;
         self.released = self.sealed;
         for request in self.requests.drain(..std::mem::take(&mut self.sealed_requests)) {
             self.request_bytes -= request.bytes();
@@ -42,6 +45,10 @@ impl Output {
         self.bytes.truncate(self.released);
         (self.sealed, self.sealed_requests, self.request_bytes) = (self.released, 0, 0);
         std::mem::take(&mut self.requests)
+    }
+
+    pub(crate) fn has_unreleased(&self) -> bool {
+        self.bytes.len() > self.released
     }
 
     pub(crate) fn sendable(&self) -> &[u8] {

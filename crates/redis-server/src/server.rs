@@ -44,7 +44,7 @@ const INTERNAL_CLIENTS_MAX: usize = 128;
 pub struct Server {
     pub(crate) executor: Executor,
     /// Requests wait until there is data.
-    is_suspended: bool,
+    pub(crate) is_suspended: bool,
     /// The clients whose replies wait for the commit in progress, and its events until they are taken.
     committing: Option<Vec<ClientId>>,
     events: Vec<ScriptEvent>,
@@ -188,6 +188,7 @@ impl Server {
             input.bytes.drain(..std::mem::take(&mut input.start));
             input.bytes.shrink_to(IDLE_BUFFER_BYTES);
         }
+        self.executor.state().client().is_paused = progress == Progress::Paused;
         if progress != Progress::Closing {
             self.executor.state().client().input = input;
         }

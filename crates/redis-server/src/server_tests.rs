@@ -273,3 +273,48 @@ fn clients_that_hold_too_much_are_closed_and_others_continue() {
     let extra = test.0.connect("test".to_owned(), 0);
     assert_eq!(test.ask(extra, "ping"), "-ERR max number of clients reached");
 }
+
+#[test]
+fn a_long_wait_is_reported_once_unless_the_client_causes_it() {
+    let reports = |test: &mut Test| {
+        let clients = (0..20).flat_map(|_| test.0.check_waits());
+        clients.map(|client| (client.last_command, client.waits_for)).collect::<Vec<_>>()
+    };
+    let mut test = open();
+    test.send(2, "bzpopmin marker 0\nping");
+    test.send(3, "get unread");
+    assert_eq!(reports(&mut test), []);
+    test.send(1, "set a 1");
+    assert_eq!(reports(&mut test), [("set", "a commit that has not begun")]);
+    test.ask(1, "");
+    test.send(1, "incr a");
+    test.0.begin_commit();
+    assert_eq!(reports(&mut test), [("incr", "a commit that has not finished")]);
+    // A busy client always has a reply pending.
+    for _ in 0..20 {
+        test.send(1, "incr a");
+        test.0.committed();
+        test.0.begin_commit();
+        assert_eq!(test.0.check_waits(), []);
+    }
+    test.0.committed();
+    test.0.suspend();
+    test.send(1, "get a");
+    assert_eq!(reports(&mut test), [("incr", "the Redis data to be loaded")]);
+}
+
+#[test]
+fn each_repeats_only_reads_and_only_on_the_private_port() {
+    let mut test = open();
+    let own = test.0.connect_through(crate::Entrance::Internal("secret".into()), None, "test".to_owned(), 0);
+    assert_eq!(test.ask(own, "auth secret"), "+OK");
+    let mut ask = |id, words: &str| test.ask(id, &request(&words.split(' ').collect::<Vec<_>>()));
+    ask(1, "set a:\0 x");
+    let each = "onceover each 2 2 2 get \0:\x01 2 exists \0:\x01 a \0 a a";
+    assert_eq!(ask(own, each), "$28 *2 $1 x :1 *2 $-1 :0");
+    assert!(ask(1, each).starts_with("-ERR unknown subcommand"));
+    assert!(ask(own, "onceover each 1 1 2 llen \0 a:\0").starts_with("-WRONGTYPE"));
+    for invalid in ["1 1 2 del \0 a", "0 1 2 get a", "1 1 0", "1 1 9 get", "2 1 2 get \0 a"] {
+        assert_eq!(ask(own, &format!("onceover each {invalid}")), "-ERR syntax error");
+    }
+}

@@ -10,7 +10,7 @@ use crate::recovery::Storage;
 use crate::testing::Testing;
 use hashbrown::HashMap;
 use onceover_broker::observe::add_log::AddSource;
-use onceover_broker::observe::scripted::{ScriptEvent, ScriptedAdd};
+use onceover_broker::observe::scripted::ScriptEvent;
 use onceover_engine::time::Timestamp;
 use onceover_keyspace::{Access, Bytes, Command, Error, Keyspace, Reply, Wait};
 use std::collections::{BTreeMap, BTreeSet};
@@ -140,18 +140,22 @@ impl State {
     }
 
     /// Queues an add of the current client, which the next commit logs.
-    pub(crate) fn record(&mut self, Record { prefix, add, .. }: Record<'_>) {
-        let (at, replay_of, client) = (Timestamp(self.now), self.replay_of, self.client());
+    pub(crate) fn record(&mut self, Record { prefix, mut add, .. }: Record<'_>) {
+        add.at = Timestamp(self.now);
+        let common = &mut *add;
+        let replay_of = self.replay_of;
+        let client = self.client();
         client.has_added = true;
-        let (database, is_internal) = (client.db, client.is_internal());
-        let peer = client.identity.as_ref().map(|identity| identity.peer);
+        common.database = client.db;
+        common.peer = client.identity.as_ref().map(|identity| identity.peer);
+        if client.is_internal() {
+            common.replay_of = replay_of;
+        } else if !client.name.is_empty() {
+            common.connection_name = Some(client.name.as_str().into());
+        }
         let source = client.identity.clone().map_or(AddSource::App, AddSource::Client);
-        let connection_name = (!is_internal && !client.name.is_empty()).then(|| client.name.as_str().into());
-        let (queue, replay_of) = (self.queue_ids.get(database, prefix), replay_of.filter(|_| is_internal));
-        self.events.push(ScriptEvent::Add(
-            Arc::new(ScriptedAdd { at, database, queue, peer, connection_name, replay_of, ..add }),
-            source,
-        ));
+        common.queue = self.queue_ids.get(common.database, prefix);
+        self.events.push(ScriptEvent::Add(Arc::new(add), source));
     }
 
     /// Forgets the data. Returns it, because freeing it takes time.

@@ -7,7 +7,7 @@ pub mod ids;
 use copies::{CopySet, Limits};
 use onceover_backend::budget::BATCH_SIZE;
 use onceover_backend::scripted::is_uuid;
-use onceover_backend::{Add, Backend, Decision, Job, JobState, JobsQuery, Key, Queue, Result, System};
+use onceover_backend::{Add, Backend, Decision, Job, JobState, JobsQuery, Queue, Result, System};
 use onceover_explain::rows::finding::{Evidence, Finding};
 use onceover_explain::text::decision::{mistaken_options, mistakes_sentence};
 use std::cmp::Reverse;
@@ -48,8 +48,8 @@ pub struct Found {
 }
 
 impl Patterns {
-    pub fn record_key(&mut self, key: &Key) {
-        self.record_name(&key.key, 0);
+    pub fn record_key(&mut self, key: &str) {
+        self.record_name(key, 0);
     }
 
     fn record_name(&mut self, name: &str, dropped: u64) {
@@ -196,7 +196,8 @@ impl Patterns {
                 .iter()
                 .filter(|(at, is_certain)| *is_certain || owner.finished_at.is_some_and(|end| end < *at))
                 .count();
-            let is_kept_by_count = owner.retention.is_some_and(|kept| kept.age_ms.is_none() && kept.count.is_some());
+            let is_kept_by_count =
+                owner.retention.as_ref().is_some_and(|kept| kept.age_ms.is_none() && kept.count.is_some());
             if dropped >= DROPPED_ADDS_MIN {
                 self.lost.retain(|name| *name != id);
                 confirmed.push((id, Evidence::CompletedId { dropped: dropped as u64, is_kept_by_count }));

@@ -7,6 +7,7 @@ pub mod config;
 pub(crate) mod error;
 pub(crate) mod explainer;
 pub mod limits;
+pub mod long_wait;
 pub mod loopback;
 pub(crate) mod open_files;
 pub mod progress;

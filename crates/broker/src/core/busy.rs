@@ -118,14 +118,22 @@ impl<S: Storage> Core<S> {
     /// Commits rows of the Redis keyspace between two turns. A failure appears in the broker's health, unless the caller can
     /// still wait for another program's lock.
     pub(crate) fn commit_keyspace(&mut self, now: Timestamp, changes: &[Change]) -> Result<(), StoreError> {
-        self.storage.commit_keyspace(changes).inspect(|()| self.redis_queues.record_commit(changes)).inspect_err(
-            |error| {
-                if !matches!(error, StoreError::Busy { .. }) {
-                    self.notices.failed(now, error);
+        let result = self.storage.commit_keyspace(changes);
+        match &result {
+            Ok(()) => {
+                self.redis_queues.record_commit(changes);
+                // A commit without changes writes nothing, so it proves nothing.
+                if !changes.is_empty() && self.notices.check_storage(now, &mut self.storage, true) {
                     self.revision += 1;
                 }
-            },
-        )
+            }
+            Err(StoreError::Busy { .. }) => {}
+            Err(error) => {
+                self.notices.failed(now, error);
+                self.revision += 1;
+            }
+        }
+        result
     }
 
     /// Commits the changes made during startup. If another program holds the write lock, leaves them to the first turns.

@@ -312,7 +312,7 @@ impl AddLog {
             self.record_scripted_event(ScriptedJobEvent {
                 at: add.at,
                 queue: Arc::clone(&add.queue),
-                id: id.clone(),
+                id: id.as_str().into(),
                 key: None,
                 step,
             });
@@ -393,7 +393,7 @@ fn with_truncated_data(mut add: LoggedAdd) -> (LoggedAdd, usize) {
         LoggedAdd::Decided(record) => record,
         LoggedAdd::Invalid(_) => return (add, 0),
         LoggedAdd::Scripted(scripted) => {
-            let bytes = scripted.data.as_ref().and_then(Content::bytes).unwrap_or(0);
+            let bytes = scripted.data.as_deref().and_then(Content::bytes).unwrap_or(0);
             return (add, bytes as usize);
         }
     };

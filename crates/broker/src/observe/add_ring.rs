@@ -4,6 +4,7 @@ use crate::observe::add_groups::{Group, GroupIndex, same};
 use crate::observe::add_log::{AddEntry, Category, LoggedAdd};
 use crate::observe::job_index::{JobIndex, Name};
 use crate::observe::job_record::JobStep;
+use crate::observe::scripted::ScriptedAdd;
 use crate::observe::scripted_index::ScriptedIndex;
 use crate::observe::ticks::TickIndex;
 use crate::observe::unsaved::{Saved, Unsaved};
@@ -101,6 +102,12 @@ impl Ring {
 
     #[inline]
     pub(crate) fn push(&mut self, mut entry: AddEntry) {
+        if let LoggedAdd::Scripted(add) = &mut entry.add
+            && let Some(add) = Arc::get_mut(add)
+            && let Some(similar) = self.similar_to(add)
+        {
+            add.share_values_with(similar);
+        }
         entry.weight = u32::try_from(entry.measure()).unwrap_or(u32::MAX);
         self.bytes += entry.weight as usize;
         if entry.removed_at().is_some() {
@@ -124,6 +131,12 @@ impl Ring {
         self.jobs.insert(&entry);
         self.ticks.insert(&entry);
         self.entries.push_back(entry);
+    }
+
+    /// Returns the newest add with the same key, or else the newest add.
+    fn similar_to(&self, add: &ScriptedAdd) -> Option<&Arc<ScriptedAdd>> {
+        let same_key = add.key.as_ref().and_then(|key| self.get(self.scripted.get(&add.queue, key).newest));
+        same_key.or(self.entries.back())?.scripted()
     }
 
     /// Returns the add that created a job.

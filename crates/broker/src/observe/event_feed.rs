@@ -7,8 +7,8 @@ use crate::common::clock::wall_now;
 use crate::common::limits::FEED_ITEMS_MAX;
 use onceover_engine::api::event::{Event, EventKind};
 use onceover_engine::api::notice::DashboardEvent;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use tokio::sync::broadcast;
 
 #[derive(Clone, Debug)]
@@ -20,9 +20,10 @@ pub enum FeedItem {
 }
 
 /// The publishing side of the feed. Cheap to clone.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct EventFeed {
-    sender: broadcast::Sender<FeedItem>,
+    /// Created by the first subscriber, because its buffer takes a megabyte.
+    sender: Arc<OnceLock<broadcast::Sender<FeedItem>>>,
     streams: Arc<AtomicUsize>,
     total_streams: Arc<AtomicU64>,
 }
@@ -48,26 +49,16 @@ impl Drop for Stream {
     }
 }
 
-impl Default for EventFeed {
-    fn default() -> EventFeed {
-        EventFeed {
-            sender: broadcast::Sender::new(FEED_ITEMS_MAX),
-            streams: Arc::default(),
-            total_streams: Arc::default(),
-        }
-    }
-}
-
 impl EventFeed {
     /// Subscribes to all future items.
     #[must_use]
     pub fn subscribe(&self) -> broadcast::Receiver<FeedItem> {
-        self.sender.subscribe()
+        self.sender.get_or_init(|| broadcast::Sender::new(FEED_ITEMS_MAX)).subscribe()
     }
 
     #[must_use]
     pub fn has_subscribers(&self) -> bool {
-        self.sender.receiver_count() > 0
+        self.sender.get().is_some_and(|sender| sender.receiver_count() > 0)
     }
 
     /// Registers a stream. Returns `None` if `max` streams are already open.
@@ -95,8 +86,10 @@ impl EventFeed {
     }
 
     pub(crate) fn publish(&self, item: FeedItem) {
-        // All subscribers may have left.
-        let _ = self.sender.send(item);
+        if let Some(sender) = self.sender.get() {
+            // All subscribers may have left.
+            let _ = sender.send(item);
+        }
     }
 }
 

@@ -36,7 +36,7 @@ impl AddEntry {
     pub fn recorded_job(&self) -> Option<RecordedJob> {
         let empty = JobRecord::default();
         let record = self.record.as_deref().unwrap_or(&empty);
-        let scripted_name = self.scripted().and_then(|add| add.name.clone()).map(scripted::label);
+        let scripted_name = self.scripted().and_then(|add| add.name.as_deref().cloned()).map(scripted::label);
         Some(RecordedJob {
             seq: self.seq,
             queue: self.queue()?.to_owned(),
@@ -59,7 +59,7 @@ impl AddEntry {
     }
 
     fn data_json(&self) -> Content {
-        if let Some(data) = self.scripted().and_then(|add| add.data.clone()) {
+        if let Some(data) = self.scripted().and_then(|add| add.data.as_deref().cloned()) {
             return data;
         }
         let data = self.decided().and_then(|record| record.add.data.clone()).unwrap_or_default();

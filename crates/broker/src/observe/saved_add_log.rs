@@ -154,8 +154,13 @@ impl AddLogSaver {
             return;
         }
         self.state.reserved = log.newest_seq();
-        if let Err(error) = self.save(UNLIMITED, true, log, storage) {
-            tracing::warn!(%error, "cannot save the newest entries of the add log");
+        // Encoding a full log at once would double the broker's memory.
+        loop {
+            match self.save(NORMAL, true, log, storage) {
+                Ok(true) => return,
+                Ok(false) => {}
+                Err(error) => return tracing::warn!(%error, "cannot save the newest entries of the add log"),
+            }
         }
     }
 
@@ -209,21 +214,22 @@ impl AddLogSaver {
         self.due_at = self.state.behind_since.map(|_| now.plus(pause));
     }
 
-    /// With `may_complete`, the log stops being marked as behind if nothing is left to save.
+    /// Returns whether nothing is left to save. With `may_complete`, the log then stops being marked as behind.
     fn save(
         &mut self,
         budget: Budget,
         may_complete: bool,
         log: &mut AddLog,
         storage: &mut impl Storage,
-    ) -> Result<(), StoreError> {
+    ) -> Result<bool, StoreError> {
         let (written, has_all_entries) =
             if log.needs_rewrite { take(log.after(0), UNLIMITED) } else { take(log.unsaved(), budget) };
         // Deleting more rows than are written keeps the file within the log's limits.
         let deleted_max = if log.is_erasing() { usize::MAX } else { budget.rows.saturating_mul(2) };
         let deleted: Vec<u64> = log.deleted().take(deleted_max).collect();
         let mut state = self.state.clone();
-        if may_complete && has_all_entries && deleted.len() < deleted_max {
+        let is_complete = has_all_entries && deleted.len() < deleted_max;
+        if may_complete && is_complete {
             state.complete_through = log.newest_seq();
             state.behind_since = None;
         }
@@ -235,7 +241,7 @@ impl AddLogSaver {
         })?;
         log.mark_saved(written.iter().map(|row| row.number), deleted.len());
         self.state = state;
-        Ok(())
+        Ok(is_complete)
     }
 }
 

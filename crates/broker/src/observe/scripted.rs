@@ -2,6 +2,7 @@
 
 use crate::observe::add_log::{AddEntry, AddSource, Category};
 use crate::observe::job_record::JobStep;
+use arcstr::ArcStr;
 use onceover_backend::trace::{Expiry, Library, OverwrittenJob, PreviousJob};
 use onceover_backend::{Add, Content, Decision, JobState, QueueName, QueueSystem, scripted};
 use onceover_engine::model::fault::Fault;
@@ -15,6 +16,7 @@ use onceover_wire::msgpack::{Raw, Value};
 use serde::{Deserialize, Serialize};
 
 use std::net::SocketAddr;
+use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
 #[derive(Debug)]
@@ -41,11 +43,36 @@ pub struct ScriptedJobEvent {
     pub step: JobStep,
 }
 
-/// An add of BullMQ or Bull, and what its script decided.
+/// An add of BullMQ or Bull, and what its script decided. The log holds tens of thousands, so similar adds share their values.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ScriptedAdd {
     pub at: Timestamp,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key: Option<ArcStr>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub custom_id: Option<ArcStr>,
+    /// The job that was created or returned.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub job: Option<ArcStr>,
+    /// JSON.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data: Option<Arc<Content>>,
+    /// As the client sent them, because most are never read. `None` if they were too long to keep.
+    #[serde(with = "payload_as_hex", skip_serializing_if = "Option::is_none")]
+    pub options: Option<Payload>,
+    pub options_bytes: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key_after: Option<Expiry>,
+    /// Its fields can be used as the add's own. A change copies them first if they are shared.
+    #[serde(flatten)]
+    pub common: Arc<CommonFields>,
+}
+
+/// The fields of a [`ScriptedAdd`] that similar adds usually have in common.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct CommonFields {
     pub database: u8,
     /// The queue's local ID, such as `mail@bullmq`.
     pub queue: Arc<str>,
@@ -53,26 +80,12 @@ pub struct ScriptedAdd {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decision: Option<DecisionCode>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub name: Option<Content>,
+    pub name: Option<Arc<Content>>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub key: Option<Box<str>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub custom_id: Option<Box<str>>,
-    /// The job that was created or returned.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub job: Option<Box<str>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub replaced_job: Option<Box<str>>,
-    /// JSON.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub data: Option<Content>,
-    /// As the client sent them, because most are never read. `None` if they were too long to keep.
-    #[serde(with = "payload_as_hex", skip_serializing_if = "Option::is_none")]
-    pub options: Option<Payload>,
-    pub options_bytes: u64,
+    pub replaced_job: Option<ArcStr>,
     /// The payload of the returned job, if it differs.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub existing_data: Option<Content>,
+    pub existing_data: Option<Arc<Content>>,
     /// The state of the job that was returned or replaced.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub existing_state: Option<JobState>,
@@ -88,8 +101,6 @@ pub struct ScriptedAdd {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key_before: Option<Expiry>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub key_after: Option<Expiry>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub previous: Option<Box<PreviousJob>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub overwritten: Option<Box<OverwrittenJob>>,
@@ -99,7 +110,7 @@ pub struct ScriptedAdd {
     pub has_children: bool,
     /// What the script returned instead of a job ID.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub error: Option<Box<str>>,
+    pub error: Option<ArcStr>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fault: Option<Fault>,
     /// The client's address. `None` for an add from the UI.
@@ -107,10 +118,24 @@ pub struct ScriptedAdd {
     pub peer: Option<SocketAddr>,
     /// The name that the client gave its connection.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub connection_name: Option<Box<str>>,
+    pub connection_name: Option<ArcStr>,
     /// The entry that this add replays.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replay_of: Option<u64>,
+}
+
+impl Deref for ScriptedAdd {
+    type Target = CommonFields;
+
+    fn deref(&self) -> &CommonFields {
+        &self.common
+    }
+}
+
+impl DerefMut for ScriptedAdd {
+    fn deref_mut(&mut self) -> &mut CommonFields {
+        Arc::make_mut(&mut self.common)
+    }
 }
 
 impl ScriptedAdd {
@@ -122,17 +147,14 @@ impl ScriptedAdd {
     /// Returns the add as it is logged if its changes could not be stored.
     #[must_use]
     pub fn rejected_by_storage(&self, error: &str) -> ScriptedAdd {
-        ScriptedAdd {
-            decision: Some(DecisionCode::RejectedStorage),
-            error: Some(error.into()),
-            job: None,
-            replaced_job: None,
-            existing_data: None,
-            existing_state: None,
-            overwritten: None,
-            key_after: self.key_before,
-            ..self.clone()
-        }
+        let mut add = ScriptedAdd { job: None, key_after: self.key_before, ..self.clone() };
+        add.decision = Some(DecisionCode::RejectedStorage);
+        add.error = Some(error.into());
+        add.replaced_job = None;
+        add.existing_data = None;
+        add.existing_state = None;
+        add.overwritten = None;
+        add
     }
 
     #[must_use]
@@ -154,22 +176,43 @@ impl ScriptedAdd {
     /// Returns the add as a backend reports it. `entry` is its entry in the log.
     #[must_use]
     pub fn to_add(&self, entry: &AddEntry) -> Add {
-        let owned = |text: &Option<Box<str>>| text.as_deref().map(str::to_owned);
+        let owned = |text: &Option<ArcStr>| text.as_deref().map(str::to_owned);
         let add = Add {
             job: owned(&self.job),
             key: owned(&self.key),
             unused_id: owned(&self.custom_id).filter(|_| self.job != self.custom_id),
             replaced_job: owned(&self.replaced_job),
-            data: self.data.clone(),
+            data: self.data.as_deref().cloned(),
             options: Some(self.options_json()),
-            existing_data: self.existing_data.clone(),
+            existing_data: self.existing_data.as_deref().cloned(),
             existing_state: self.existing_state,
             trace: entry.trace(),
             client: Some(entry.client_label()),
             fault: self.fault.map(|fault| fault.as_str().to_owned()),
             ..Add::new(self.queue_name(), self.at.0, entry.seq.to_string(), self.backend_decision())
         };
-        scripted::complete(add, self.name.clone(), self.has_children, self.error.as_deref())
+        scripted::complete(add, self.name.as_deref().cloned(), self.has_children, self.error.as_deref())
+    }
+
+    /// Frees each value that `earlier` also has, and refers to that copy instead.
+    pub(crate) fn share_values_with(&mut self, earlier: &ScriptedAdd) {
+        fn share<T: Clone + PartialEq>(value: &mut T, earlier: &T) {
+            if value == earlier {
+                value.clone_from(earlier);
+            }
+        }
+        share(&mut self.key, &earlier.key);
+        share(&mut self.custom_id, &earlier.custom_id);
+        share(&mut self.job, &earlier.job);
+        share(&mut self.data, &earlier.data);
+        share(&mut self.options, &earlier.options);
+        share(&mut self.common, &earlier.common);
+        if let Some(common) = Arc::get_mut(&mut self.common) {
+            share(&mut common.queue, &earlier.queue);
+            share(&mut common.name, &earlier.name);
+            share(&mut common.existing_data, &earlier.existing_data);
+            share(&mut common.connection_name, &earlier.connection_name);
+        }
     }
 
     pub(crate) fn is_in(&self, category: Category) -> bool {
@@ -189,7 +232,7 @@ impl ScriptedAdd {
         let texts = texts.into_iter().flatten().map(|text| text.len());
         let values = [&self.name, &self.data, &self.existing_data]
             .into_iter()
-            .flatten()
+            .filter_map(Option::as_deref)
             .chain(self.overwritten.as_ref().map(|job| &job.data))
             .map(|value| value.known_text().len());
         let options = self.options.iter().chain(&self.existing_options).map(|options| options.len());
@@ -205,5 +248,28 @@ pub(crate) fn options_to_json(options: &[u8]) -> Content {
         Ok(Value::Str(json)) => text(json),
         Ok(_) => text(to_json(options).as_ref()),
         Err(_) => text(options),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn similar_adds_share_values_without_affecting_each_other() {
+        let json = |job| {
+            serde_json::json!({
+                "at": 7, "database": 2, "queue": "q@bullmq-2", "job": job, "data": Content::from("{}"), "options_bytes": 0,
+                "existing_options": "80", "has_children": false, "peer": "127.0.0.1:5", "key_before": Expiry::At(9),
+            })
+        };
+        let [first, mut second] =
+            ["1", "2"].map(|job| serde_json::from_str::<ScriptedAdd>(&json(job).to_string()).unwrap());
+        second.share_values_with(&first);
+        assert!(Arc::ptr_eq(&first.common, &second.common));
+        assert_eq!(second.data.as_ref().map(Arc::strong_count), Some(2));
+        assert_eq!(serde_json::json!(second), json("2"));
+        second.replay_of = Some(1);
+        assert_eq!(serde_json::json!(first), json("1"));
     }
 }

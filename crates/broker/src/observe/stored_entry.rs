@@ -29,7 +29,7 @@ pub(super) fn decode(row: StoredAdd) -> Option<AddEntry> {
     match (&mut entry.add, row.payload) {
         (LoggedAdd::Decided(record), Some(payload)) => record.add.data = Some(payload.into()),
         (LoggedAdd::Scripted(add), Some(payload)) => {
-            Arc::make_mut(add).data = Some(Content::Loaded(String::from_utf8(payload).ok()?))
+            Arc::make_mut(add).data = Some(Arc::new(Content::Loaded(String::from_utf8(payload).ok()?)))
         }
         _ => {}
     }

@@ -4,8 +4,8 @@
 //! connections close, and the broker's status says what to do.
 
 use crate::scheduler::mailbox::Mailbox;
+use crate::scheduler::sync::thread;
 use crate::scheduler::turn_runner::{ThreadEnd, TurnRunner};
-use std::thread;
 
 /// Runs turns until the core stops. The storage is closed when this returns.
 pub fn run(runner: TurnRunner, mailbox: &Mailbox) -> ThreadEnd {

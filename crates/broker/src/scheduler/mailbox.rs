@@ -8,24 +8,24 @@
 use crate::common::limits::INTERACTIVE_COMMANDS_MAX;
 use crate::core::message::{CoreRequest, Frame, Frames, Message};
 use crate::scheduler::inbox::CoreStopped;
+use crate::scheduler::sync::thread::{self, Thread};
+use crate::scheduler::sync::{AtomicBool, Mutex, MutexGuard};
 use crate::scheduler::turn_runner::TurnRunner;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::ids::ConnId;
-use parking_lot::{Mutex, MutexGuard};
 use std::collections::VecDeque;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread::{self, Thread};
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 /// The largest message whose sender may run the turn itself.
-const SMALL_BYTES_MAX: usize = 16 * 1024;
+pub(super) const SMALL_BYTES_MAX: usize = 16 * 1024;
 /// The request limit for such a message. The official worker sends its heartbeat, next pull and acknowledgments together.
-const SMALL_FRAMES_MAX: usize = 8;
+pub(super) const SMALL_FRAMES_MAX: usize = 8;
 
 /// A client is alone if no other client has sent a request for this long. With concurrent clients, one shared commit is better than one
 /// each, so the core's thread collects their writes.
-const ALONE_AFTER: Duration = Duration::from_micros(300);
+pub(super) const ALONE_AFTER: Duration = Duration::from_micros(300);
 
 /// The incoming messages, and the turn runner that processes them.
 #[derive(Default)]
@@ -39,7 +39,7 @@ pub struct Mailbox {
     thread: OnceLock<Thread>,
     /// How often the core's thread was woken.
     #[cfg(test)]
-    wakes: std::sync::atomic::AtomicUsize,
+    pub(super) wakes: std::sync::atomic::AtomicUsize,
 }
 
 #[derive(Default)]
@@ -48,6 +48,8 @@ struct Arrived {
     /// At least one pending message is not small.
     has_large: bool,
     closed: bool,
+    /// How many turns the core's thread has begun. It begins one at least every second.
+    core_turns: u64,
     /// The last connection to send a request, and since when it has been the only one.
     last: Option<(ConnId, Instant)>,
 }
@@ -130,7 +132,23 @@ impl Mailbox {
     pub fn take(&self, messages: &mut VecDeque<Message>) {
         let mut arrived = self.arrived();
         arrived.has_large = false;
+        arrived.core_turns += 1;
         messages.append(&mut arrived.messages);
+    }
+
+    pub fn core_turns(&self) -> u64 {
+        self.arrived().core_turns
+    }
+
+    /// Says what keeps the core's thread from beginning a turn.
+    pub fn obstacle(&self) -> &'static str {
+        if self.core_is_waiting.load(Ordering::SeqCst) {
+            "a command or a disk write on a connection's thread"
+        } else if self.runner.is_locked() {
+            "a command or a disk write on the core's thread"
+        } else {
+            "the core's thread, which has not woken up"
+        }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -199,7 +217,3 @@ impl Arrived {
         frames.len() <= SMALL_FRAMES_MAX && *bytes <= SMALL_BYTES_MAX && !last && frames.iter().all(is_short)
     }
 }
-
-#[cfg(test)]
-#[path = "mailbox_tests.rs"]
-mod mailbox_tests;

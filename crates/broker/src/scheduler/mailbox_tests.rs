@@ -1,19 +1,26 @@
 //! Tests of which thread runs a turn. Unless stated otherwise, the test acts as the core's thread.
 
-use super::*;
+use super::inbox::CoreStopped;
+use super::mailbox::*;
+use super::turn_runner::TurnRunner;
 use crate::common::client::Client;
 use crate::common::clock::TimeSource;
 use crate::core::Core;
+use crate::core::message::{CoreRequest, Frame, Frames, Message};
 use crate::observe::change_hints::Hints;
 use crate::outbox::{Outgoing, ReplyReceiver, ReplySender};
 use crate::scheduler::core_thread;
 use onceover_engine::EngineConfig;
 use onceover_engine::api::command::{ChunkedCommand, Command, Query};
 use onceover_engine::api::reply::Reply;
+use onceover_engine::model::ids::ConnId;
 use onceover_engine::model::job_spec::{Add, JobSpec};
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_store::{SimDisk, Storage};
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, LazyLock};
+use std::thread;
+use std::time::{Duration, Instant};
 
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 

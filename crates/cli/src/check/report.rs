@@ -185,7 +185,7 @@ impl Checker<'_> {
         let mut doubtful: BTreeMap<(QueueName, &str, &str), (String, u64)> = BTreeMap::new();
         let mut list = search::keys(self.server, self.options.queue.as_deref(), "", JobIdScope::All).await?;
         self.read_all(&mut list, |checker, key| {
-            checker.patterns.entry(key.queue.clone()).or_default().record_key(&key);
+            checker.patterns.entry(key.queue.clone()).or_default().record_key(&key.key);
             if let Some(reason) = key.doubt() {
                 doubtful.entry((key.queue.clone(), rows::key_code(&key), doubt(reason))).or_insert((key.key, 0)).1 += 1;
             } else if key.is_stuck() {

@@ -193,7 +193,7 @@ fn parse_key(row: &Value, now: i64) -> Option<Key> {
         added_at: parse::timestamp(&row["registeredAt"]),
         finished_at: parse::timestamp(&row["finishedAt"]),
         dedup: Some(dedup),
-        blocked_by,
+        blocked_by: blocked_by.map(Box::new),
         ..Owner::new(id, state)
     };
     let ttl_ms = row["remainingMs"].as_i64().map(|remaining| remaining.max(0) as u64);

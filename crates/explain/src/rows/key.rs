@@ -108,14 +108,19 @@ impl<'a, O: Fn() -> (JobState, Option<Strategy>)> KeyFacts<'a, O> {
 
     /// Returns the key's position in the query's order. The default order puts a key that was typed ahead of those that contain it.
     pub fn rank(&self, query: &ParsedQuery) -> Rank<'a> {
+        self.rank_borrowing(query, self.key, self.queue.display)
+    }
+
+    /// Works like [`KeyFacts::rank`], with copies of the key and the queue's ID that outlive these facts.
+    pub fn rank_borrowing<'b>(&self, query: &ParsedQuery, key: &'b str, queue: &'b str) -> Rank<'b> {
         let expiry = self.expires_at.unwrap_or(i64::MAX);
         let most = |count: u64| ((-i64::try_from(count).unwrap_or(i64::MAX), expiry), ("", ""));
         let (numbers, texts) = match query.sort {
             KeysSort::Attention if query.words.iter().any(|word| word == self.key) => ((i64::MIN, 0), ("", "")),
             KeysSort::Attention => (urgency(self.alerts, self.expires_at, self.deduplicated), ("", "")),
             KeysSort::TimeLeft => ((expiry, 0), ("", "")),
-            KeysSort::Key => ((0, 0), (self.key, self.queue.display)),
-            KeysSort::Queue => ((0, 0), (self.queue.display, self.key)),
+            KeysSort::Key => ((0, 0), (key, queue)),
+            KeysSort::Queue => ((0, 0), (queue, key)),
             KeysSort::Collapsed => most(self.deduplicated),
             KeysSort::Extended => most(self.extended),
             KeysSort::Replaced => most(self.replaced),

@@ -79,7 +79,7 @@ pub fn describe(entry: &AddEntry, kept: Option<&[u8]>) -> Option<String> {
 }
 
 fn describe_scripted(add: &ScriptedAdd) -> Option<String> {
-    let (lost, kept) = add.data.as_ref().zip(add.existing_data.as_ref())?;
+    let (lost, kept) = add.data.as_deref().zip(add.existing_data.as_deref())?;
     let packed = |json: &Content| parse(json.text().filter(|text| text.len() <= COMPARED_BYTES_MAX)?, None).ok();
     let verb = run_verb(add.existing_state.map(backend_state_view).and_then(state_name));
     let summary = packed(lost).zip(packed(kept)).and_then(|(lost, kept)| difference(&lost, &kept, verb, &|_| true));

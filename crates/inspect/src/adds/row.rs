@@ -62,7 +62,7 @@ pub fn facts<'a>(
         queue: Some(queue),
         job: add.job.as_deref().map(|id| Id::Remote { queue, id }),
 
-        data: add.data.as_ref().map(Data::Json),
+        data: add.data.as_deref().map(Data::Json),
         latency_us: None,
         replay_of: add.replay_of,
         ..facts

@@ -19,7 +19,7 @@ pub fn key(core: &CoreView<'_>, entry: &KeyEntry, cache: &mut BlockerCache) -> K
         started_at: job.and_then(|job| Some(job.started_at?.0)),
         finished_at: record.finished_at.map(|at| at.0),
         stalls: job.map_or(0, |job| job.stall_count.into()),
-        blocked_by: record.blocked_by.as_deref().map(blocker),
+        blocked_by: record.blocked_by.as_deref().map(blocker).map(Box::new),
         ..Owner::new(record.job_id.to_string(), backend_state(record.state))
     };
     Key {
@@ -45,7 +45,7 @@ pub fn job_id(core: &CoreView<'_>, job: &Job, cache: &mut BlockerCache) -> Key {
         runs_at: runs_at(core, job),
         started_at: job.started_at.map(|at| at.0),
         stalls: job.stall_count.into(),
-        blocked_by: core.engine.blocker(job, cache).as_ref().map(blocker),
+        blocked_by: core.engine.blocker(job, cache).as_ref().map(blocker).map(Box::new),
         ..Owner::new(job.id.to_string(), backend_state(Some(job.state_name(core.now))))
     };
     Key { is_generated_id: !job.has_custom_id, ..Key::job_id(queue(&job.spec.queue), owner, core.now.0) }

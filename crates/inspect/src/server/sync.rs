@@ -203,12 +203,20 @@ impl LocalServer {
     async fn scan(&self, open: &mut Reader) -> Result<Option<Duration>, ApiError> {
         let started = Instant::now();
         let mut quiet_version = None;
+        // Measuring takes longer than reading a page, so light traffic is measured once for each call.
+        let mut is_light = false;
+        let mut is_awaited = open.key_count <= AWAITED_SCAN_KEYS;
         while open.reader.is_scan_pending() {
-            let mut is_awaited = open.key_count <= AWAITED_SCAN_KEYS;
-            if open.key_count > SMALL_DATABASE_KEYS && quiet_version != Some(self.version()) {
+            if !is_light && open.key_count > SMALL_DATABASE_KEYS && quiet_version != Some(self.version()) {
                 match self.traffic().await {
-                    Traffic::None => quiet_version = Some(self.version()),
-                    Traffic::Light => is_awaited = false,
+                    Traffic::None => {
+                        quiet_version = Some(self.version());
+                        open.reader.drop_outdated_scan();
+                    }
+                    Traffic::Light => {
+                        is_awaited = false;
+                        is_light = true;
+                    }
                     Traffic::Heavy => {
                         let now = Instant::now();
                         if open.scan_paused_until <= now {

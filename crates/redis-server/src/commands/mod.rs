@@ -2,6 +2,7 @@
 
 mod connection;
 mod dispatch;
+mod each;
 mod info;
 mod pubsub;
 mod scripting;

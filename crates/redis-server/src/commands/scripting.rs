@@ -24,6 +24,9 @@ pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
         let bases = state.queue_index.list(&mut state.keyspace, database);
         return Ok(bases.map_or(Reply::Nil, |bases| Reply::Array(bases.into_iter().map(Reply::Bulk).collect())));
     }
+    if is(args[1], "each") && state.client().is_internal() {
+        return super::each::run(state, &args[2..]);
+    }
     if !is(args[1], "adds") {
         return Err(subcommand_error(state, "onceover", args, &["adds"]));
     }

@@ -7,6 +7,7 @@ use onceover_backend::trace::{Expiry, Library, OverwrittenJob};
 use onceover_broker::observe::scripted::ScriptedAdd;
 use onceover_engine::model::key::DecisionCode as Code;
 use onceover_keyspace::{Bytes, Command, Keyspace, Reply, number};
+use std::sync::Arc;
 
 /// One database, read through ordinary commands.
 pub(super) struct Data<'a>(pub(super) &'a mut Keyspace, pub(super) u8);
@@ -179,25 +180,24 @@ impl<'a> PendingAdd<'a> {
         let is_by_key = matches!(decision, Some(Code::Extended | Code::ExistingKey));
         let existing = returned.filter(|_| is_by_key || decision == Some(Code::ExistingJobId));
         let allows_faults = error.is_none() && matches!(reply, Reply::Bulk(_));
-        let add = ScriptedAdd {
-            decision,
-            job: returned.and_then(|id| text(id)),
-            replaced_job: replaced_job.as_deref().and_then(text),
-            existing_state: match decision {
-                Some(Code::Replaced) => Some(JobState::Delayed),
-                Some(Code::NextHeld | Code::NextUpdated) => Some(JobState::Active),
-                _ => existing.map(|id| data.job_state(request.prefix, id)),
-            },
-            // Onceover's own scripts say nothing about the version that the application uses.
-            library: library
-                .map(|library| if allows_faults { library } else { Library { newest_feature: None, ..library } }),
-            key_before,
-            key_after,
-            overwritten: in_the_way.filter(|_| job == Effect::Changed && decision == Some(Code::Created)),
-            is_owner_gone: is_by_key && existing_data.is_none(),
-            error: error.and_then(|error| text(error.as_bytes())),
-            ..describe(&request, existing_data.as_deref())
+        let mut add = describe(&request, existing_data.as_deref());
+        add.job = returned.and_then(|id| text(id));
+        add.key_after = key_after;
+        let common = &mut *add;
+        common.decision = decision;
+        common.replaced_job = replaced_job.as_deref().and_then(text);
+        common.existing_state = match decision {
+            Some(Code::Replaced) => Some(JobState::Delayed),
+            Some(Code::NextHeld | Code::NextUpdated) => Some(JobState::Active),
+            _ => existing.map(|id| data.job_state(request.prefix, id)),
         };
+        // Onceover's own scripts say nothing about the version that the application uses.
+        common.library =
+            library.map(|library| if allows_faults { library } else { Library { newest_feature: None, ..library } });
+        common.key_before = key_before;
+        common.overwritten = in_the_way.filter(|_| job == Effect::Changed && decision == Some(Code::Created));
+        common.is_owner_gone = is_by_key && existing_data.is_none();
+        common.error = error.and_then(|error| text(error.as_bytes()));
         Some(Record { prefix: request.prefix, add, allows_faults })
     }
 }
@@ -227,13 +227,16 @@ fn expiry(ttl: &Reply, now: i64) -> Option<Expiry> {
 
 /// Records a request, and the payload of the existing job if it differs.
 fn describe(request: &Request<'_>, existing_data: Option<&[u8]>) -> ScriptedAdd {
-    let add = requested(request.name, Some(request.data), request.options);
-    let existing = existing_data.filter(|existing| *existing != request.data).map(content);
-    ScriptedAdd {
-        key: request.key.and_then(text),
-        custom_id: text(&request.custom_id).filter(|id| !id.is_empty()),
-        has_children: request.has_children,
-        existing_data: existing.filter(|existing| !add.data.as_ref().is_some_and(|data| data.is_same_json(existing))),
-        ..add
+    let mut add = requested(request.name, Some(request.data), request.options);
+    add.key = request.key.and_then(text);
+    if !request.custom_id.is_empty() {
+        add.custom_id = text(&request.custom_id);
     }
+    add.has_children = request.has_children;
+    if let Some(existing) = existing_data.filter(|existing| *existing != request.data).map(content)
+        && !add.data.as_ref().is_some_and(|data| data.is_same_json(&existing))
+    {
+        add.existing_data = Some(Arc::new(existing));
+    }
+    add
 }

@@ -54,23 +54,24 @@ pub(crate) fn local_id(database: u8, base: &[u8]) -> Arc<str> {
 }
 
 /// Returns `None` for a value that is too long to keep.
-fn text(bytes: &[u8]) -> Option<Box<str>> {
+fn text<T: for<'a> From<&'a str>>(bytes: &[u8]) -> Option<T> {
     // Validating is much faster than the lossy conversion.
-    let convert = || str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes).into(), Box::from);
+    let convert = || str::from_utf8(bytes).map_or_else(|_| T::from(&String::from_utf8_lossy(bytes)), T::from);
     (bytes.len() <= ADD_LOG_PAYLOAD_BYTES_MAX).then(convert)
 }
 
 fn content(bytes: &[u8]) -> Content {
-    text(bytes).map_or_else(|| Content::not_loaded(Some(bytes.len() as u64)), |text| Content::Loaded(text.into()))
+    text(bytes).map_or_else(|| Content::not_loaded(Some(bytes.len() as u64)), Content::Loaded)
 }
 
 /// Starts the record of an add with this name, payload and options.
 fn requested(name: Option<&[u8]>, data: Option<&[u8]>, options: &[u8]) -> ScriptedAdd {
-    ScriptedAdd {
-        name: name.map(content),
-        data: data.map(content),
+    let mut add = ScriptedAdd {
+        data: data.map(content).map(Arc::new),
         options: (options.len() <= ADD_LOG_PAYLOAD_BYTES_MAX).then(|| options.into()),
         options_bytes: options.len() as u64,
         ..ScriptedAdd::default()
-    }
+    };
+    add.name = name.map(content).map(Arc::new);
+    add
 }

@@ -34,11 +34,10 @@ fn created(data: &mut Data<'_>, prefix: &[u8], id: &[u8]) -> Option<ScriptedAdd>
     let name = data.string(&[b"hget", &job, b"name"])?;
     let payload = data.string(&[b"hget", &job, b"data"]);
     let options = data.string(&[b"hget", &job, b"opts"]).unwrap_or_default();
-    Some(ScriptedAdd {
-        decision: Some(DecisionCode::Created),
-        job: text(id),
-        ..requested(Some(&name), payload.as_deref(), &options)
-    })
+    let mut add = requested(Some(&name), payload.as_deref(), &options);
+    add.decision = Some(DecisionCode::Created);
+    add.job = text(id);
+    Some(add)
 }
 
 /// Takes the name and payload from the scheduler, whose own ID precedes the run's time.
@@ -46,13 +45,12 @@ fn dropped(data: &mut Data<'_>, prefix: &[u8], id: &[u8]) -> Option<ScriptedAdd>
     let scheduler = [prefix, &id[..id.iter().rposition(|byte| *byte == b':')?]].concat();
     let name = data.string(&[b"hget", &scheduler, b"name"]);
     let payload = data.string(&[b"hget", &scheduler, b"data"]);
-    Some(ScriptedAdd {
-        decision: Some(DecisionCode::ExistingJobId),
-        job: text(id),
-        custom_id: text(id),
-        existing_state: Some(data.job_state(prefix, id)),
-        ..requested(name.as_deref(), Some(payload.as_deref().unwrap_or(b"{}")), b"{}")
-    })
+    let mut add = requested(name.as_deref(), Some(payload.as_deref().unwrap_or(b"{}")), b"{}");
+    add.decision = Some(DecisionCode::ExistingJobId);
+    add.job = text(id);
+    add.custom_id = text(id);
+    add.existing_state = Some(data.job_state(prefix, id));
+    Some(add)
 }
 
 /// Reads the arguments of `upsertJobScheduler`'s script.
@@ -60,9 +58,8 @@ fn rejected(args: &[&[u8]], code: i64) -> Option<ScriptedAdd> {
     let &[_, schedule, _, payload, _, options, ..] = args else { return None };
     let Value::Map(schedule) = Raw::parse(schedule).ok()?.value() else { return None };
     let name = if let Some(Value::Str(name)) = schedule.get("name").map(Raw::value) { Some(name) } else { None };
-    Some(ScriptedAdd {
-        decision: Some(DecisionCode::RejectedInvalid),
-        error: Some(code.to_string().into()),
-        ..requested(name, Some(payload), options)
-    })
+    let mut add = requested(name, Some(payload), options);
+    add.decision = Some(DecisionCode::RejectedInvalid);
+    add.error = Some(code.to_string().into());
+    Some(add)
 }

@@ -185,7 +185,7 @@ fn key_cause(key: &Key, owner: &Owner) -> String {
 fn job_id_cause(key: &Key, owner: &Owner, context: Context<'_>) -> String {
     let (status, system) = (status(key, owner), context.system.name());
     let ignores = format!("{system} ignores every add with this ID until the job is removed.");
-    if let Some(retention) = owner.retention {
+    if let Some(&retention) = owner.retention.as_deref() {
         return format!("{status} and is still stored. {ignores} {}", retention_sentence(owner, retention, system));
     }
     match (owner.state, context.system) {

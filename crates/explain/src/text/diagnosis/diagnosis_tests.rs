@@ -114,7 +114,7 @@ fn renewals_name_the_setting_only_where_it_exists() {
 #[test]
 fn only_a_failed_child_can_be_retried() {
     let behind = |state| {
-        let blocked_by = Some(Blocker { queue: queue("steps"), id: "9".to_owned(), state, depth: 2 });
+        let blocked_by = Some(Box::new(Blocker { queue: queue("steps"), id: "9".to_owned(), state, depth: 2 }));
         on(System::BullMq, &key(Owner { blocked_by, ..Owner::new("1", JobState::WaitingChildren) }))
     };
     assert_eq!(commands(&behind(JobState::Failed))[1], "onceoverd retry db:1 --queue steps --state failed 9");

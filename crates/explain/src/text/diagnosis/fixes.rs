@@ -30,7 +30,7 @@ pub fn list(key: &Key, context: Context<'_>) -> Vec<Fix> {
             }
         }
     }
-    let failed_child = owner.blocked_by.as_ref().filter(|blocker| blocker.state == JobState::Failed);
+    let failed_child = owner.blocked_by.as_deref().filter(|blocker| blocker.state == JobState::Failed);
     fixes.extend(failed_child.map(|child| retry_child(key, owner, child, context)));
     fixes
 }
