@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Pictures of every scene (`kit/scenes.py`), in both themes and at both sizes, of a broker with made-up but real traffic.
 
-All of them go to the target folder's `screenshots`; those that the manual shows are copied to `docs`.
+All of them go to the target folder's `screenshots`; those that the manual shows are copied to `docs`. Port 6789 must be free.
 `screenshots.py NAME` makes only those whose name contains it.
 """
 import os
@@ -45,7 +45,7 @@ def main():
     os.makedirs(FOLDER, exist_ok=True)
     os.makedirs(os.path.join(ROOT, "docs"), exist_ok=True)
     missing, clock = 0, Clock(FOLDER)
-    with Broker() as full, Broker() as empty, Broker() as store, clock.broker(-night.SECONDS) as past, Redis() as redis, sync_playwright() as playwright:
+    with Broker() as full, Broker() as empty, Broker(port=6789) as store, clock.broker(-night.SECONDS) as past, Redis() as redis, sync_playwright() as playwright:
         clients = traffic(full)
         night.fill(past, clock)
         program = Program(redis)

@@ -1,12 +1,16 @@
-"""The traffic for the manual's screenshots: an online shop with a discarded payload, an extend and a replace."""
+"""The BullMQ traffic for the manual's screenshots: an online shop with a discarded payload, an extend and a replace."""
+from types import SimpleNamespace
+
+from attach.servers import Program
+
 from .scenes import newest, plain
 
 
 def fill(broker):
-    with broker.connect() as wire:
+    with Program(SimpleNamespace(url=f"redis://127.0.0.1:{broker.port}")) as program:
         def add(queue, name, key, data, ttl=600_000, delay=0, **strategy):
-            answer = wire.call("PUSH", queue=queue, name=name, data=data, uniqueKey=key, delay=delay, dedup={"ttl": ttl, **strategy})
-            assert answer["ok"], answer
+            options = {"delay": delay, "deduplication": {"id": key, "ttl": ttl, **strategy}}
+            program.ask("send", "bullmq6", "bull", queue, name=name, data=data, options=options)
 
         def order(number, total=4900):
             data = {"order": f"ord_{number}", "to": "mia@example.com", "total": total, "locale": "en"}
@@ -35,7 +39,7 @@ def show_add(stage):
 
 
 def show_key(stage):
-    stage.go("keys?open=crm/contact%253Acus_4417")
+    stage.go("keys?open=crm%2540bullmq/contact%253Acus_4417")
     stage.see("timeline.event")
 
 

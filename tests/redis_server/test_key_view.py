@@ -37,6 +37,9 @@ def test_pages_have_every_key_once(server):
     run("node", "-e", FILL, str(server.port))
     with server.client() as client:
         same(client("LREM", "bull:docs:wait", 0, "1"), 1)
+    # The view does not follow manual edits of a list.
+    server.kill()
+    server.start()
     keys = until("the view is complete", lambda: listed(server))
     same(len(keys), 1200)
     same(sorted(keys), sorted(pick(rows(server, "keys"), "key", "stuck")))

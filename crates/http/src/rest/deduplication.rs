@@ -107,8 +107,9 @@ async fn all_keys(rest: &Rest, uri: &Uri, systems: Systems, queue: Option<&str>)
     let (keys, total) = (Keys::read(&rest.server, queue).await?, page["total"].as_u64().unwrap_or(0) as usize);
     if cursor.is_some() || page["next"].is_null() {
         let own = page["keys"].as_array().filter(|_| cursor.is_none()).cloned().unwrap_or_default();
-        let (rows, next) =
-            keys.page(cursor.unwrap_or(Keys::START), offset.saturating_sub(total), limit.saturating_sub(own.len()))?;
+        let (rows, next) = keys
+            .page(cursor.unwrap_or(Keys::START), offset.saturating_sub(total), limit.saturating_sub(own.len()))
+            .map_err(|error| invalid(&error.message))?;
         (page["keys"], page["next"]) = ([own, rows].concat().into(), next.into());
     }
     (page["total"], page["note"]) = ((total + keys.total()).into(), keys.note.into());
