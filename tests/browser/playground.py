@@ -5,6 +5,7 @@ import re
 from playwright.sync_api import expect
 
 from kit.controls import choose
+from kit.page import expect_connected
 
 
 class Play:
@@ -12,6 +13,18 @@ class Play:
 
     def __init__(self, page):
         self.all, self.page = page, page.page
+
+    def on_bunqueue(self):
+        """Saves bunqueue on Onceover as the library of the lessons, unless another is chosen later."""
+        self.page.context.add_init_script("""if (location.host) {
+          const saved = JSON.parse(localStorage.getItem('onceover.settings') ?? '{}');
+          localStorage.setItem('onceover.settings', JSON.stringify({ ...saved, lessonRules: saved.lessonRules ?? 'onceover' }));
+        }""")
+        # Once the page is connected, its token has become a session, which a reload and other tabs need.
+        expect_connected(self.page)
+        self.page.reload()
+        expect_connected(self.page)
+        return self
 
     def open(self, scenario, speed="5"):
         """Opens a scenario at its start, with all controls."""

@@ -1,6 +1,7 @@
 """What the user does while a response is outstanding is neither lost nor applied to outdated values."""
 from playwright.sync_api import expect
 
+from browser.playground import Play
 from browser.waits import requests_held
 from kit.assertions import same, until
 
@@ -56,6 +57,7 @@ def test_the_palette_finds_a_queue_that_is_listed_late(page):
 
 
 def test_edit_stays_open_when_the_chosen_scenario_arrives(page):
+    Play(page).on_bunqueue()
     page.show("playground")
     expect(page.at("playground.run")).to_be_visible()
     with requests_held(page.page, "playground"):

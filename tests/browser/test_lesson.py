@@ -21,8 +21,8 @@ CONTROLS = 'button, a, input, [tabindex="0"]'
 
 @pytest.fixture
 def play(page):
+    opened = Play(page).on_bunqueue()
     page.show("playground")
-    opened = Play(page)
     opened.loaded("ttl-extend-replace")
     return opened
 
@@ -88,6 +88,12 @@ def test_full_screen(play):
     # The results are final a few steps before the answer appears.
     expect(play.at("explanation").first).to_be_visible()
     expect_lesson_in_view(play)
+
+
+def test_a_new_user_gets_the_lesson_for_bullmq(page):
+    page.show("playground")
+    expect(page.at("playground.library")).to_have_attribute("data-value", "bullmq")
+    expect(Play(page).lane(2, "ran")).to_have_text("Ran twice: v3, v5")
 
 
 def test_the_library_changes_only_when_chosen(play, broker):

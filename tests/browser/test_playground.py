@@ -13,7 +13,6 @@ from browser.playground import Play
 from kit.assertions import contains, same, until
 from kit.axe import COLOURS, WCAG, finish_animations, grave, set_theme
 from kit.controls import choose
-from kit.page import expect_connected
 from kit.scenes import SIZES, THEMES
 
 # So many ticks of a run's clock are looked at. Each may touch so many nodes: the clock's text and a few edges in each lane.
@@ -28,9 +27,7 @@ FILE = {"title": "A file", "queue": "q", "key": "k", "worker": {"auto": True, "d
 @pytest.fixture
 def play(page):
     """Fails the test if the broker logged an add."""
-    # The token has become a session, which other tabs need.
-    expect_connected(page.page)
-    yield Play(page)
+    yield Play(page).on_bunqueue()
     same(page.broker.rpc({"type": "overview"})["counts"]["adds"], 0)
 
 
@@ -74,6 +71,7 @@ def test_rule_sets(play):
     shows(play.at("explanation").first, "BullMQ replaces only delayed jobs")
     play.choose(2, "remove")
     shows(play.at("explanation").first, "BullMQ and bunqueue on Onceover diverged", "delayed")
+    expect(play.at("unsaved")).to_be_visible()
     play.at("restore").click()
     expect(play.at("lane")).to_have_count(3)
     for at, count in enumerate([1, 1, 0]):
@@ -257,7 +255,7 @@ def test_files(play, tmp_path):
     there.at("share").click()
     there.at("share.file.tab").click()
     there.at("share.file").set_input_files({"name": "x.json", "mimeType": "application/json", "buffer": b'{"title": 7}'})
-    expect(there.at("share.error")).to_contain_text("Invalid scenario: title: expected text in double quotes.")
+    expect(there.at("share.error")).to_contain_text("Cannot open x.json. Invalid scenario: title: expected text in double quotes.")
     expect(other.get_by_test_id("toast")).to_have_count(0)
     other.close()
 

@@ -46,8 +46,8 @@
     if (!open) failure = null;
   });
 
-  function load(json: string) {
-    ontext(json, (message) => (failure = { message, written }));
+  function load(json: string, source = '') {
+    ontext(json, (message) => (failure = { message: source + message, written }));
   }
 
   function save() {
@@ -57,7 +57,7 @@
   function chosen(event: { currentTarget: HTMLInputElement }) {
     const file = event.currentTarget.files?.[0];
     event.currentTarget.value = '';
-    if (file) void readText(file).then(load);
+    if (file) void readText(file).then((json) => load(json, `Cannot open ${file.name}. `));
   }
 </script>
 
@@ -110,6 +110,8 @@
       <JsonEditor bind:value={written} label="Scenario JSON" testid="playground.share.text" />
       {#if failure?.written === written}
         <p class="bad" role="alert" data-testid="playground.share.error"><Sentence text={failure.message} /></p>
+      {:else if written !== text}
+        <p class="sub">To keep these changes in the playground, click Load JSON.</p>
       {/if}
     {/if}
     <input

@@ -36,6 +36,13 @@
     {#if run.explanation.length > 0}
       <p class="sub" data-testid="playground.outdated">This explanation was written before your changes.</p>
     {/if}
+  {/if}
+  {#if original && play.isChanged(run.scenario) && !presentation.on}
+    {#if !play.keepsEdits(original.id)}
+      <p class="sub" data-testid="playground.unsaved">
+        Changes to a lesson are not kept. Use Share… to save them as a file.
+      </p>
+    {/if}
     <button
       class="btn"
       type="button"

@@ -149,6 +149,10 @@ class Play {
     return isBuiltIn || id === COMPARED_ID || id === 'from-the-log';
   }
 
+  keepsEdits(id: string): boolean {
+    return id === 'custom' || this.files.get(id) !== undefined;
+  }
+
   removeFile(id: string): void {
     this.files.remove(id);
     this.edits.remove(id);
@@ -204,7 +208,7 @@ class Play {
   private keepEdits(run: PlayRun): void {
     let { scenario } = run;
     const { id } = scenario;
-    if (id !== 'custom' && !this.files.get(id)) return;
+    if (!this.keepsEdits(id)) return;
     if (run.played.length > 0) {
       const steps = playedScript(run).script.slice(0, stepsMax(run));
       const lengthMs = lengthFor(run, steps, scenario.lanes);

@@ -4,6 +4,7 @@
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { composer } from '../lib/composer.svelte';
+  import { live } from '../lib/live.svelte';
   import { readText } from '../lib/readText';
   import { currentTarget, route, setParams } from '../lib/route.svelte';
   import { setSetting, settings } from '../lib/settings.svelte';
@@ -64,9 +65,11 @@
     untrack(() => (editing ||= run?.scenario.script.length === 0 || run?.played.length !== 0));
   });
 
-  // The first lesson uses the library of the user's queues. After that, only the user changes it.
+  // The first lesson uses the library of the user's queues, or BullMQ if there are none. After that, only the user changes it.
   $effect(() => {
-    if (system === null && connectedSystem()) setSetting('lessonRules', connectedSystem());
+    if (system !== null || !live.overview || !connectedSystem()) return;
+    const isEmpty = !route.place.at && live.overview.counts.queues === 0;
+    setSetting('lessonRules', isEmpty ? 'bullmq' : connectedSystem());
   });
   $effect(() => {
     const rules = system;
