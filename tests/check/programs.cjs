@@ -44,6 +44,7 @@ const PROGRAMS = {
   'ok-freed-id': program(succeed, 4, queue => queue.add('sync', { user: 1 }, { jobId: 'sync-1', removeOnComplete: true })),
   'ok-task-in-id': program(never, 5, (queue, user) => queue.add('refresh', {}, { jobId: `user-${user}` })),
   'ok-record-in-id': program(never, 4, (queue, order) => queue.add('mail', { template: 'receipt' }, { jobId: `order-${500 + order}` })),
+  'ok-name-in-key': program(never, 3, (queue, tenant) => queue.add('sync', { full: true }, key(`tenant-${['acme', 'globex', 'initech'][tenant]}`))),
   'ok-request-in-id': program(never, 4, (queue, _, requestId = randomUUID()) => queue.add('refund', { requestId, cents: 10 }, { jobId: `refund-${requestId}` })),
   'ok-different-payloads': program(never, 5, (queue, page) => queue.add('render', { page }, { jobId: randomUUID() })),
   'ok-reminders': program(never, 3, (queue, day) => queue.add('remind', { user: 1 }, { delay: (day + 1) * 24 * HOUR })),

@@ -72,6 +72,14 @@ def test_the_final_state_of_related_jobs_is_kept(place):
     same([row["data"]["isOn"] for row in rows("jobs", place.server.url)], [False, True])
 
 
+@on("redis bullmq6")
+def test_the_preview_says_that_copies_have_different_keys(place):
+    for key in ("sync-x8f3", "sync-9k2q"):
+        place.do("send", options=place.key(key))
+    preview = place.ask("jobsPreview", action="remove", jobs={"by": "copies", "queue": place.queue, "name": "*"})
+    contains(preview["note"], "different keys", "`sync-x8f3`", "`sync-9k2q`")
+
+
 @on("redis bullmq6", "local bullmq6")
 @pytest.mark.parametrize("change", ["take", "remove"])
 def test_copies_stay_if_the_kept_job_has_changed(place, change):

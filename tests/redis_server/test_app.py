@@ -178,4 +178,4 @@ def test_a_blocked_parents_id_is_not_listed_as_released_automatically(page):
     for text in ("is waiting for a failed job", "Never"):
         expect(page.at("keys.row", key="rep-1")).to_contain_text(text)
     expect(page.page.get_by_text("Blocked by a flow")).to_be_visible()
-    expect(page.page.get_by_text("released automatically")).to_have_count(0)
+    expect(page.page.get_by_text("not known to be stuck")).to_have_count(0)

@@ -50,6 +50,10 @@ def test_pages_have_every_key_once(server):
     api = Client(server)
     same(pick(api.good("GET", "/deduplication-keys?system=all&offset=700&limit=5")["keys"], "key", "stuck"), keys[700:705])
     same(api.raw("GET", "/deduplication-keys?system=all&after=bullmq:x")[0], 400)
+    for method in ("GET", "DELETE"):
+        status, _, body = api.raw(method, "/queues/docs/deduplication-keys/user:1")
+        same(status, 404)
+        contains(body.decode(), "No bunqueue job holds", "`docs@bullmq`")
     contains(api.raw("GET", "/prometheus")[2].decode(), "\nonceover_stuck_keys 1\n", "\nonceover_deduplication_keys 1200\n")
     server.kill()
     server.start()

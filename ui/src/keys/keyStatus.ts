@@ -21,7 +21,7 @@ const SECTIONS = {
     title: 'Kept alive by duplicates',
     hint: 'The job has finished, but `extend` keeps resetting the TTL',
   },
-  held: { rank: 4, title: 'Other keys', hint: 'These keys are released automatically', isRest: true },
+  held: { rank: 4, title: 'Other keys', hint: 'These keys are not known to be stuck', isRest: true },
 } satisfies Record<string, Section>;
 
 const hasAlert = (row: KeyRow, code: KeyAlert['code']) => row.attention.some((alert) => alert.code === code);

@@ -78,7 +78,7 @@ impl Groups {
         let essence = Essence::of(text, Some(added_at));
         // With an empty payload, the worker may take its task from the ID or the key.
         let is_empty = essence.as_ref().map_or(text.is_empty(), Essence::is_empty);
-        let task = if is_empty { ids::chosen_part } else { ids::record_numbers };
+        let task = if is_empty { ids::chosen_part } else { ids::record_parts };
         let names = [Some(&job.id), job.key.as_ref()];
         let tasks = names.map(|name| name.map(|name| task(name, added_at)));
         let payload = essence.as_ref().map(|essence| &essence.rest).ok_or(text);
@@ -215,6 +215,8 @@ pub struct Kept {
     jobs: Vec<Job>,
     /// The fields in which the copies differ.
     ignored: BTreeSet<String>,
+    /// The keys of a kept job and of one of its copies, if any differ.
+    different_keys: Option<(String, String)>,
 }
 
 impl Copies {
@@ -226,6 +228,9 @@ impl Copies {
         for CopySet { mut jobs, ignored } in self.sets {
             let first = jobs.remove(0);
             jobs.truncate(max - removed.len());
+            if let Some(other) = jobs.iter().find(|job| job.key != first.key) {
+                kept.different_keys = first.key.clone().zip(other.key.clone());
+            }
             if !jobs.is_empty() {
                 kept.jobs.push(first);
                 kept.ignored.extend(ignored);
@@ -246,7 +251,10 @@ impl Kept {
             all => format!("One job is kept for each of {} payloads.", count(all.len() as u64)),
         };
         let names = join_list(self.ignored.iter().map(|path| code(path)), "and");
-        let differ = if names.is_empty() { String::new() } else { format!(" The payloads differ in {names}.") };
+        let mut differ = if names.is_empty() { String::new() } else { format!(" The payloads differ in {names}.") };
+        if let Some((kept, other)) = &self.different_keys {
+            differ += &format!(" The jobs have different keys, such as {} and {}.", code(kept), code(other));
+        }
         Some(format!(
             "{stays}{differ} Options such as `priority` were not compared. If each of these adds must run, do not remove the others."
         ))

@@ -113,15 +113,19 @@ pub fn chosen_part(id: &str, at: i64) -> String {
     numbers(id).filter(|digits| is_time_near(digits, at)).fold(id.to_owned(), |id, digits| id.replace(digits, ANY))
 }
 
-/// Returns the short numbers in an ID, which name a record, as in `order-500`. Returns none if the ID has a time.
-pub fn record_numbers(id: &str, at: i64) -> String {
-    if has_time(id, at) {
-        return String::new();
-    }
+/// Returns the parts of an ID that can name a record: its words, as in `tenant-acme`, and its short numbers, as in `order-500`. In an ID
+/// with a time, the numbers do not count.
+pub fn record_parts(id: &str, at: i64) -> String {
+    let has_time = has_time(id, at);
     let chosen = without_uuids(&chosen_part(id, at));
-    let is_number =
-        |part: &&str| (1..=RECORD_DIGITS_MAX).contains(&part.len()) && part.bytes().all(|byte| byte.is_ascii_digit());
-    chosen.split(|letter: char| !letter.is_alphanumeric()).filter(is_number).collect::<Vec<_>>().join(" ")
+    let mut parts = Vec::new();
+    for part in chosen.split(|letter: char| !letter.is_alphanumeric()).filter(|part| !part.is_empty()) {
+        let is_number = part.len() <= RECORD_DIGITS_MAX && part.bytes().all(|byte| byte.is_ascii_digit());
+        if part.chars().all(char::is_alphabetic) || (is_number && !has_time) {
+            parts.push(part);
+        }
+    }
+    parts.join(" ")
 }
 
 #[cfg(test)]
@@ -165,6 +169,23 @@ mod tests {
         let uuid = "job-abcdefab-8c55-4a69-b395-a4bbe43d53dd";
         let ids = ["sync-ada", "sync-42-full", "backup", "p7-0", "send:mail:é", uuid, ""];
         assert_eq!(ids.map(pattern), ["sync-*", "sync-*", "backup", "*", "send:mail:*", "job-*", ""]);
+    }
+
+    #[test]
+    fn words_and_short_numbers_name_a_record() {
+        let ids = [
+            "tenant-acme",
+            "ada@a.com",
+            "order-500",
+            "acme-2026-12-31",
+            "sync-1798687089861-x8f3k2",
+            "17",
+            "a-abcdefab-8c55-4a69-b395-a4bbe43d53dd",
+        ];
+        assert_eq!(
+            ids.map(|id| record_parts(id, NOW)),
+            ["tenant acme", "ada a com", "order 500", "acme", "sync", "", "a"]
+        );
     }
 
     #[test]

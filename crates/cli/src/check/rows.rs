@@ -67,7 +67,9 @@ pub fn of_keys(keys: Vec<Key>, server: &[String]) -> Vec<Row> {
         let fix = match key_code(key) {
             "blocked-flow" => "Retry the job that the flow is waiting for, or remove the flow.",
             "renewed-key" => "Release the key, and remove `extend`.",
-            "stuck-job-id" => "Retry or remove the job. To free the ID after a failure, set `removeOnFail: true`.",
+            "stuck-job-id" => {
+                "Remove the job to free its ID. A retried job keeps its ID. To free the ID after each failure, set `removeOnFail: true`."
+            }
             _ => "Release the key.",
         };
         let cause = stuck_cause(key);

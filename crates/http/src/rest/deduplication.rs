@@ -122,8 +122,17 @@ fn require_bunqueue(params: &RawPathParams) -> Result<(), Rejection> {
     bunqueue_name(param(params, "queue")).map(drop).ok_or_else(|| reject(StatusCode::BAD_REQUEST, text))
 }
 
-fn not_held(queue: &str, key: &str) -> Rejection {
-    reject(StatusCode::NOT_FOUND, &format!("No job holds key `{key}` in queue `{queue}`"))
+/// Also points to a BullMQ queue with this name, in which the key may be held.
+async fn not_held(rest: &Rest, queue: &str, key: &str) -> Rejection {
+    let mut text = format!("No job holds key `{key}` in queue `{queue}`");
+    if let Ok(namesakes) = rest.server.namesakes(queue).await
+        && let Some(other) = namesakes.all().iter().find(|id| bunqueue_name(id).is_none())
+    {
+        text = format!(
+            "No bunqueue job holds key `{key}` in queue `{queue}`. For `{other}`, use GET /queues/:queue/why/:key or `onceoverd release`"
+        );
+    }
+    reject(StatusCode::NOT_FOUND, &text)
 }
 
 pub async fn get_key(State(rest): State<Arc<Rest>>, params: RawPathParams) -> Result<Response, Rejection> {
@@ -132,7 +141,7 @@ pub async fn get_key(State(rest): State<Arc<Rest>>, params: RawPathParams) -> Re
     let call = Call::new("ListDeduplicationKeys").text("queue", queue).text("key", key);
     match read_keys(&rest, &call).await?["keys"].get_mut(0) {
         Some(row) => success(row.take()),
-        None => Err(not_held(queue, key)),
+        None => Err(not_held(&rest, queue, key).await),
     }
 }
 
@@ -153,7 +162,9 @@ pub async fn release_key(
     let owner = move |core: &CoreView<'_>| {
         core.engine.key(&held_in, &held, core.now).map(|entry| (entry.owner_id.clone(), entry.owner))
     };
-    let (owner, generation) = rest.broker.view(owner).await?.ok_or_else(|| not_held(&queue, &key))?;
+    let Some((owner, generation)) = rest.broker.view(owner).await? else {
+        return Err(not_held(&rest, &queue, &key).await);
+    };
     let id = owner.to_string();
     if let Some((_, expected)) = query(&uri).find(|(_, expected)| *expected != id) {
         let error = JsonResponse::error(&format!("Key `{key}` is held by job `{id}`, not by `{expected}`"));

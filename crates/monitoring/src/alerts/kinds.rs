@@ -197,8 +197,8 @@ impl Problem {
                 "The keys never expire and block new jobs. Release them.",
             ),
             AlertKind::StuckJobIds => pick(
-                "A job that will not run still holds the ID {key}. Retry or remove the job.",
-                "Jobs that will not run still hold the IDs. Retry or remove the jobs.",
+                "A job that will not run still holds the ID {key}. Remove the job to free the ID.",
+                "Jobs that will not run still hold the IDs. Remove the jobs to free the IDs.",
             ),
             AlertKind::BlockedKeys => pick(
                 "The job that holds the key {key} depends on a job that failed or no longer exists. Retry the failed job, or release the key.",
