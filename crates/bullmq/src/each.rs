@@ -3,42 +3,36 @@
 
 use crate::atomic::words;
 use crate::connection::Connection;
-use crate::value::list;
 use onceover_backend::Error;
 use redis::{Pipeline, Value};
 
 /// Stand for a row's first, second and third value.
 const PLACEHOLDERS: [&str; 3] = ["\0", "\x01", "\x02"];
 
-/// Returns an array for each row, with the responses to the commands that `push` appends for it. All rows are read at one instant.
+/// Returns what `parse` makes of each row's index and the responses to its commands. All rows are read at one instant.
 ///
 /// Returns `None` if the server is not local or a command has failed. The caller then sends ordinary commands, which report the error.
-/// `push` is called once, with placeholders, so its choice of commands must not depend on the values.
-pub async fn try_local<const N: usize>(
+/// `push` appends a row's commands. It is called once, with placeholders, so its choice of commands must not depend on the values.
+pub async fn try_local<T, const N: usize>(
     conn: &Connection,
     rows: &[[&str; N]],
     push: impl FnOnce(&mut Pipeline, [&str; N]),
-) -> Result<Option<Vec<Value>>, Error> {
-    if !conn.address.is_local {
+    mut parse: impl FnMut(usize, Vec<Value>) -> T,
+) -> Result<Option<Vec<T>>, Error> {
+    if !conn.address.is_local || rows.is_empty() {
         return Ok(None);
     }
     let mut template = Pipeline::new();
     push(&mut template, std::array::from_fn(|column| PLACEHOLDERS[column]));
     let responses = conn.try_query(&request(&template, N, rows.as_flattened())).await?;
     let [Value::BulkString(bytes)] = &responses[..] else { return Ok(None) };
-    let arrays = parse_values(&mut &bytes[..], rows.len());
-    Ok(arrays.filter(|arrays| arrays.iter().all(|array| list(array).len() == template.len())))
-}
-
-/// Joins the arrays of [`try_local`] into the responses that a pipeline would have returned.
-pub fn flatten(arrays: Vec<Value>) -> Vec<Value> {
-    let mut responses = Vec::new();
-    for array in arrays {
-        if let Value::Array(mut items) = array {
-            responses.append(&mut items);
-        }
+    let mut rest = &bytes[..];
+    let mut results = Vec::with_capacity(rows.len());
+    for index in 0..rows.len() {
+        let Some(Value::Array(responses)) = parse_value(&mut rest) else { return Ok(None) };
+        results.push(parse(index, responses));
     }
-    responses
+    Ok(Some(results))
 }
 
 fn request(template: &Pipeline, columns: usize, values: &[&str]) -> Pipeline {
@@ -55,21 +49,27 @@ fn request(template: &Pipeline, columns: usize, values: &[&str]) -> Pipeline {
 }
 
 /// Parses integers, strings and arrays in RESP2. The `redis` crate's parser is made for streams, and is several times slower.
-fn parse_values(bytes: &mut &[u8], count: usize) -> Option<Vec<Value>> {
-    let mut values = Vec::with_capacity(count.min(bytes.len()));
-    for _ in 0..count {
-        let kind = *bytes.split_off_first()?;
-        let digits = bytes.iter().position(|byte| *byte == b'\r')?;
-        let number: i64 = str::from_utf8(take_line(bytes, digits)?).ok()?.parse().ok()?;
-        values.push(match (kind, usize::try_from(number)) {
-            (b':', _) => Value::Int(number),
-            (b'$', Ok(len)) => Value::BulkString(take_line(bytes, len)?.to_vec()),
-            (b'*', Ok(len)) => Value::Array(parse_values(bytes, len)?),
-            (b'$' | b'*', Err(_)) => Value::Nil,
-            _ => return None,
-        });
+fn parse_value(bytes: &mut &[u8]) -> Option<Value> {
+    if let Some(rest) = bytes.strip_prefix(b"$-1\r\n") {
+        *bytes = rest;
+        return Some(Value::Nil);
     }
-    Some(values)
+    let kind = *bytes.split_off_first()?;
+    let digits = bytes.iter().position(|byte| *byte == b'\r')?;
+    let number: i64 = str::from_utf8(take_line(bytes, digits)?).ok()?.parse().ok()?;
+    match (kind, usize::try_from(number)) {
+        (b':', _) => Some(Value::Int(number)),
+        (b'$', Ok(len)) => Some(Value::BulkString(take_line(bytes, len)?.to_vec())),
+        (b'*', Ok(len)) => {
+            let mut items = Vec::with_capacity(len.min(bytes.len()));
+            for _ in 0..len {
+                items.push(parse_value(bytes)?);
+            }
+            Some(Value::Array(items))
+        }
+        (b'*', Err(_)) => Some(Value::Nil),
+        _ => None,
+    }
 }
 
 fn take_line<'a>(bytes: &mut &'a [u8], len: usize) -> Option<&'a [u8]> {
@@ -85,9 +85,9 @@ mod tests {
     #[test]
     fn a_reply_is_parsed_as_the_redis_crate_parses_it() {
         let reply = b"*6\r\n:-2\r\n$-1\r\n*-1\r\n$0\r\n\r\n*0\r\n*2\r\n$4\r\n\r\n\0\xff\r\n:17\r\n";
-        assert_eq!(parse_values(&mut &reply[..], 1), Some(vec![redis::parse_redis_value(reply).unwrap()]));
+        assert_eq!(parse_value(&mut &reply[..]), Some(redis::parse_redis_value(reply).unwrap()));
         for len in 0..reply.len() {
-            assert_eq!(parse_values(&mut &reply[..len], 1), None);
+            assert_eq!(parse_value(&mut &reply[..len]), None);
         }
     }
 }

@@ -3,13 +3,13 @@
 use crate::budget::Headroom;
 use crate::cache::MUTABLE_MAX_AGE;
 use crate::connection::Connection;
-use crate::owners::batch_size;
+use crate::owners::BATCH_SIZE;
 use crate::value::{list, number, text};
-use crate::{each, error, mistyped};
+use crate::{error, mistyped};
 use onceover_backend::budget::batches;
 use onceover_backend::{Content, Error};
 use redis::{Pipeline, Value, cmd};
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::time::Duration;
 
 /// Fields that together change whenever a job is added again, started, finished or retried.
@@ -39,7 +39,7 @@ pub struct Selection<'a> {
 
 /// The fields that exist in one hash.
 #[derive(Default)]
-pub struct Record(BTreeMap<&'static str, Content>);
+pub struct Record(HashMap<&'static str, Content>);
 
 impl Record {
     /// Returns whether the hash has none of the selected fields, usually because it does not exist.
@@ -94,7 +94,7 @@ struct Fetch {
 /// Reads the selected fields of each hash, and returns one record per hash.
 pub async fn read(conn: &Connection, hashes: &[String], selection: Selection<'_>) -> Result<Vec<Record>, Error> {
     let mut records = Vec::with_capacity(hashes.len());
-    for hashes in hashes.chunks(batch_size(conn)) {
+    for hashes in hashes.chunks(BATCH_SIZE) {
         let headroom = conn.headroom().await?;
         let (mut batch, sized) = read_sizes(conn, hashes, selection).await?;
         let fetches = plan(conn, hashes, &mut batch, selection, headroom)?;
@@ -143,22 +143,15 @@ async fn read_sizes(
     let short: Vec<&'static str> = VERSION.iter().chain(selection.short).copied().collect();
     let long: Vec<&'static str> = selection.values.iter().chain(selection.sizes).copied().collect();
     let measured = if conn.is_denied("HSTRLEN") { &[][..] } else { &long[..] };
-    let rows: Vec<[&str; 1]> = hashes.iter().map(|hash| [hash.as_str()]).collect();
-    let push = |commands: &mut Pipeline, [hash]: [&str; 1]| {
+    let mut commands = Pipeline::new();
+    for hash in hashes {
         commands.cmd("HMGET").arg(hash).arg(&short);
         for field in measured {
             commands.cmd("HSTRLEN").arg(hash).arg(field);
         }
-    };
-    let responses = if let Some(arrays) = each::try_local(conn, &rows, push).await? {
-        each::flatten(arrays)
-    } else {
-        let mut commands = Pipeline::new();
-        rows.iter().for_each(|row| push(&mut commands, *row));
-        let mut responses = conn.try_query(&commands).await?;
-        mistyped::skip(conn, &commands, &mut responses);
-        responses
-    };
+    }
+    let mut responses = conn.try_query(&commands).await?;
+    mistyped::skip(conn, &commands, &mut responses);
     let is_denied = responses.get(1).is_some_and(error::is_unavailable) && !measured.is_empty();
     if is_denied {
         conn.deny("HSTRLEN");

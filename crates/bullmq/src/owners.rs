@@ -43,7 +43,7 @@ pub fn read<'a>(
     refs: &'a [KeyRef],
 ) -> BoxFuture<'a, Result<Vec<Key>, Error>> {
     Box::pin(async move {
-        let (mut reader, mut unlisted) = (Reader { conn, waiting, found: Vec::new() }, Vec::new());
+        let (mut reader, mut unlisted) = (Reader { conn, waiting, found: Vec::with_capacity(refs.len()) }, Vec::new());
         for batch in batches_of(batch_size(conn), conn, refs, |key_ref| &key_ref.key).await? {
             let mut held = read_owner_ids(conn, batch, &mut reader.found).await?;
             for attempt in 0..=RETRIES_MAX {
@@ -107,6 +107,9 @@ impl Reader<'_> {
             Snapshot::OwnerChanged(owner, now) => {
                 let owner = Some(Owner::new(owner, JobState::Waiting));
                 self.found.push(Key::new(target.keyspace.queue(), target.key.unwrap_or_default(), owner, now));
+            }
+            Snapshot::Unlisted(unlisted) if self.waiting.contains(&target.keyspace, &target.owner) => {
+                self.accept_as_waiting(unlisted.key);
             }
             Snapshot::Unlisted(unlisted) => return Some((target, unlisted)),
         }
@@ -182,7 +185,7 @@ impl Reader<'_> {
 }
 
 /// Returns how many rows one round trip reads, if it searches no long list.
-pub fn batch_size(conn: &Connection) -> usize {
+fn batch_size(conn: &Connection) -> usize {
     if conn.address.is_local { LOCAL_BATCH_SIZE } else { BATCH_SIZE }
 }
 
@@ -211,21 +214,33 @@ async fn batches_of<'a, T>(
 async fn read_options(conn: &Connection, keys: &mut [Key]) -> Result<(), Error> {
     let owners = keys.iter_mut().filter_map(|key| Some((Keyspace::from(&key.queue), key.owner.as_mut()?)));
     let owners = owners.filter(|(_, owner)| owner.state != JobState::Gone);
-    let (hashes, owners): (Vec<String>, Vec<&mut Owner>) =
+    let (hashes, mut owners): (Vec<String>, Vec<&mut Owner>) =
         owners.map(|(keyspace, owner)| (keyspace.key(&owner.id), owner)).unzip();
+    let rows: Vec<[&str; 1]> = hashes.iter().map(|hash| [hash.as_str()]).collect();
+    // The local server limits the size of this response itself, so no sizes need to be read first.
+    let push = |commands: &mut Pipeline, [hash]: [&str; 1]| _ = commands.cmd("HGET").arg(hash).arg("opts");
+    let parse = |index: usize, responses: Vec<redis::Value>| {
+        if let [redis::Value::BulkString(options)] = &responses[..] {
+            apply_options(owners[index], options);
+        }
+    };
+    if each::try_local(conn, &rows, push, parse).await?.is_some() {
+        return Ok(());
+    }
     let records = match fields::read(conn, &hashes, Selection { values: &["opts"], ..Selection::default() }).await {
         Err(error) if error.kind == ErrorKind::TooLarge => return Ok(()),
         records => records?,
     };
     for (owner, record) in owners.into_iter().zip(records) {
-        let Some(options) = record.text("opts").and_then(|text| text.parse::<serde_json::Value>().ok()) else {
-            continue;
-        };
-        owner.dedup = parse_dedup(&options);
-        owner.holds_job_id =
-            owner.state != JobState::OtherJob && !options["jobId"].is_null() && !is_scheduled(&owner.id);
+        apply_options(owner, record.text("opts").unwrap_or_default().as_bytes());
     }
     Ok(())
+}
+
+fn apply_options(owner: &mut Owner, json: &[u8]) {
+    let Ok(options) = serde_json::from_slice::<serde_json::Value>(json) else { return };
+    owner.dedup = parse_dedup(&options);
+    owner.holds_job_id = owner.state != JobState::OtherJob && !options["jobId"].is_null() && !is_scheduled(&owner.id);
 }
 
 /// Identifies each deferred add by its job ID and payload. Only recent versions of BullMQ store the ID.
@@ -255,9 +270,9 @@ async fn read_owner_ids(conn: &Connection, refs: &[KeyRef], found: &mut Vec<Key>
     };
     let mut commands = Pipeline::new();
     let mut responses = Vec::new();
-    match each::try_local(conn, &rows, push).await? {
-        Some(arrays) => responses = each::flatten(arrays),
-        None => rows.iter().for_each(|row| push(&mut commands, *row)),
+    if each::try_local(conn, &rows, push, |_, row| responses.extend(row)).await?.is_none() {
+        responses.clear();
+        rows.iter().for_each(|row| push(&mut commands, *row));
     }
     commands.cmd("TIME");
     responses.extend(conn.query(&commands).await?);

@@ -57,8 +57,8 @@ pub async fn read(conn: &Connection, targets: &[Target], lists: Lists) -> Result
     if targets.is_empty() {
         return Ok(Vec::new());
     }
-    if let Some(results) = try_local(conn, targets, lists).await? {
-        return Ok(targets.iter().zip(results).map(|(target, results)| parse(target, list(&results), lists)).collect());
+    if let Some(snapshots) = try_local(conn, targets, lists).await? {
+        return Ok(snapshots);
     }
     let mut commands = Pipeline::new();
     let mut ends = Vec::with_capacity(targets.len());
@@ -72,7 +72,7 @@ pub async fn read(conn: &Connection, targets: &[Target], lists: Lists) -> Result
     Ok(targets.iter().zip(ends).map(|(target, end)| parse(target, list(&responses[end]), lists)).collect())
 }
 
-async fn try_local(conn: &Connection, targets: &[Target], lists: Lists) -> Result<Option<Vec<Value>>, Error> {
+async fn try_local(conn: &Connection, targets: &[Target], lists: Lists) -> Result<Option<Vec<Snapshot>>, Error> {
     let has_keys = targets[0].key.is_some();
     let mut rows = Vec::with_capacity(targets.len());
     for Target { keyspace, key, owner } in targets {
@@ -85,7 +85,7 @@ async fn try_local(conn: &Connection, targets: &[Target], lists: Lists) -> Resul
         let key = has_keys.then(|| key.to_owned());
         push_commands(commands, &Target { keyspace: Keyspace::new(base), key, owner: owner.to_owned() }, lists);
     };
-    each::try_local(conn, &rows, push).await
+    each::try_local(conn, &rows, push, |index, results| parse(&targets[index], &results, lists)).await
 }
 
 /// Returns whether a hash with this name can hold a queue's settings or a schedule. Only a job has a timestamp.

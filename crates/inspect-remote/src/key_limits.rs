@@ -106,6 +106,9 @@ impl KeyLimits {
 impl Cache {
     /// Stores a key that a scan or an add has found, unless the cache is full.
     pub fn offer_key(&mut self, key: Key, is_scanned: bool) {
+        if is_scanned && self.limits.has_room_for(&key) {
+            return self.insert_key(key);
+        }
         let is_cached = self.keys.row_of(&key).is_some();
         if is_cached || self.limits.has_room_for(&key) {
             self.limits.unscanned += u64::from(!is_cached && !is_scanned);

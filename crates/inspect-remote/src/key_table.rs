@@ -66,7 +66,8 @@ impl KeyTable {
     pub fn find(&self, queue: &QueueName, text: &str, kind: KeyKind) -> Option<&CachedKey> {
         let queue = self.queues.get(queue)?;
         let hash = queue.hash(text, kind);
-        let mut rows = queue.by_hash.range((hash, 0)..=(hash, u64::MAX)).filter_map(|(_, id)| self.by_id(*id));
+        let same_hash = queue.by_hash.range((hash, 0)..).take_while(|(other, _)| *other == hash);
+        let mut rows = same_hash.filter_map(|(_, id)| self.by_id(*id));
         rows.find(|held| held.kind() == kind && held.text() == text)
     }
 
