@@ -3,7 +3,7 @@ import sys
 from dataclasses import dataclass, field
 
 # Cargo's integration test targets. The slow ones belong to `make test-all`.
-RUST_TESTS, SLOW_RUST_TESTS = ["args", "protocol", "sockets"], ["corpus", "memory", "model", "worlds"]
+RUST_TESTS, SLOW_RUST_TESTS = ["args", "protocol", "sockets"], ["corpus", "mailbox_model", "memory", "model", "worlds"]
 # `cargo test --lib` would compile and link an empty test program for each of these.
 CRATES_WITHOUT_UNIT_TESTS = ["bench", "maintenance", "sim", "tls", "ui-files", "version"]
 BOTH_PROGRAMS = ("onceover", "onceoverd")

@@ -9,10 +9,11 @@ from pathlib import Path
 from types import SimpleNamespace
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
+from processes import processor_s
+
 from attach.servers import Program
 from kit.broker import Broker
 from kit.rest import Client
-from processes import processor_s
 from redis_server.client import Client as RedisClient
 
 SIZES = [20_000, 200_000]
