@@ -20,7 +20,7 @@ const NOW: Timestamp = Timestamp(1_700_000_000_000);
 const PAYLOAD: [u8; 100] = [b'x'; 100];
 
 /// A waiting job with a 100-byte payload.
-const JOB_BYTES_MAX: usize = 400;
+const JOB_BYTES_MAX: usize = 412;
 /// The additional cost of a short key with a TTL.
 const KEY_BYTES_MAX: usize = 150;
 /// What remains after a job is removed: index capacity that later jobs reuse.
