@@ -66,17 +66,15 @@ def test_remove_and_replay_a_flow(page, do):
 
 
 def test_try_advice_and_replay_after_a_release(page, do):
-    job = do("send", options={"deduplication": {"id": "user:1"}, "attempts": 3})
+    do("send", options={"deduplication": {"id": "user:1"}, "attempts": 3})
     do("take")
     do("send", data={"v": 2}, options={"deduplication": {"id": "user:1"}, "attempts": 3})
     page.show("adds")
     page.at("adds.row", seq=2).click()
     page.at("adds.tryIt").click()
-    expect(page.at("composer.why")).to_contain_text("will be deferred")
-    page.at("composer.send").click()
-    expect(page.at("composer")).to_have_count(0)
-    do("complete", id=job)
-    same(page.broker.rpc({"type": "job", "id": f"mail@bullmq/{do('take')}"})["row"]["attemptsMax"], 3)
+    expect(page.at("playground.name")).to_have_text(["Key without TTL", "keepLastIfActive"])
+    expect(page.at("playground.ran")).to_contain_text(["Ran once", "Ran twice"])
+    same(page.broker.rpc({"type": "overview"})["counts"]["adds"], 2)
     do("send", data={"v": 3}, options={"deduplication": {"id": "user:1"}})
     page.show("keys")
     page.at("keys.row").click(button="right")

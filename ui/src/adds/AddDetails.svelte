@@ -17,7 +17,6 @@
   import { settings } from '../lib/settings.svelte';
   import { afterToast } from '../lib/toasts.svelte';
   import { CHIPS } from '../lib/words';
-  import { tryOnAdd } from '../composer/replay';
   import Brief from '../story/Brief.svelte';
   import Fold from '../story/Fold.svelte';
   import InQueue from '../story/InQueue.svelte';
@@ -77,7 +76,10 @@
   {/if}
   {#if add}
     {@const row = add.isJobGone && !add.row.end?.isRemoved ? { ...add.row, jobId: null } : add.row}
-    {@const canTry = add.can.some(({ action, allowed }) => action === 'replay' && allowed)}
+    {@const history =
+      row.queue && (hasKey(row) || row.idKind === 'jobId')
+        ? { queue: row.queue, key: row.idText, jobId: row.idKind === 'jobId', seq: row.seq }
+        : undefined}
     {@const isDiffComplete =
       isCompared && ((hasLog && !isBullMq(row.queue)) || (add.data?.complete && add.ownerData?.complete))}
     <Outcome tone={toneOf(row)} icon={CHIPS[row.chip].icon} title={outcomeOf(row, add.isReplayed)} testid="adds.why">
@@ -100,12 +102,10 @@
     <Prevention
       screen="adds"
       changes={add.advice ? [{ text: add.advice, code: '', trial: add.trial }] : []}
-      ontry={canTry ? (trial) => tryOnAdd(row, trial) : undefined}
+      {history}
     />
-    {#if row.queue && (hasKey(row) || row.idKind === 'jobId')}
-      {#key row.seq}<KeyHistory
-          query={{ queue: row.queue, key: row.idText, jobId: row.idKind === 'jobId', seq: row.seq }}
-        />{/key}
+    {#if history}
+      {#key row.seq}<KeyHistory query={history} />{/key}
     {/if}
     {#if !isDiffComplete}
       <section class="story-section">

@@ -36,7 +36,7 @@ answered: string, can: Array<ActionStatus>,
  */
 advice?: string, 
 /**
- * The change that `advice` proposes, if a replay can try it.
+ * The change that `advice` proposes, if the playground can simulate it.
  */
 trial?: Trial, 
 /**

@@ -6,6 +6,6 @@ import type { Trial } from "./Trial";
  */
 export type Prevention = { text: string, code: string, 
 /**
- * The change as a replay can try it.
+ * The change as the playground simulates it.
  */
 trial?: Trial, };

@@ -2,13 +2,11 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import type { JobDetail } from '../bindings/JobDetail';
-  import type { Trial } from '../bindings/Trial';
   import CopyButton from '../components/CopyButton.svelte';
   import Drawer from '../components/Drawer.svelte';
   import DrawerActions from '../components/DrawerActions.svelte';
   import Ident from '../components/Ident.svelte';
   import ErrorCard from '../jobs/ErrorCard.svelte';
-  import { said } from '../lib/actions';
   import { second } from '../lib/clock.svelte';
   import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
@@ -17,8 +15,6 @@
   import { ask, followPulse, live } from '../lib/live.svelte';
   import { plainId, route, splitKey } from '../lib/route.svelte';
   import { stateVerb } from '../lib/words';
-  import { replayJob, tryOnAdd } from '../composer/replay';
-  import { supports } from '../lib/capabilities';
   import Brief from '../story/Brief.svelte';
   import Fold from '../story/Fold.svelte';
   import InQueue from '../story/InQueue.svelte';
@@ -110,14 +106,9 @@
     return `Job \`${shortId(plainId(row.ownerId))}\` ${stateVerb(row.ownerState)}. ${windowNote ?? ''}`;
   }
 
-  const lastAdd = $derived(supports('addLog') ? key?.lastAdds[0] : undefined);
-  // A flow's parent cannot be replayed on its own.
-  const canTry = $derived(key?.row.ownerState !== 'waiting-children' && (!!lastAdd || key?.row.ownerState !== 'gone'));
-
-  function tryChange(trial: Trial | undefined): void {
-    if (lastAdd) tryOnAdd(lastAdd, trial);
-    else if (key) void said(replayJob({ id: key.row.ownerId, queue: key.row.queue }, trial));
-  }
+  const history = $derived({ queue: name.queue, key: name.key, jobId: isJobId, seq: null });
+  // The playground does not simulate flows.
+  const canTry = $derived(key?.row.ownerState !== 'waiting-children' && !!key?.lastAdds.length);
 
   const child = $derived(blocker?.blocker);
   const links = $derived([
@@ -181,13 +172,11 @@
       {#each alerts as item (item.code)}
         <AttentionCard {item} {row} can={key.can} testid="keys" without={['release', 'window']} />
       {/each}
-      <Prevention screen="keys" changes={diagnosis?.prevention ?? []} ontry={canTry ? tryChange : undefined} />
+      <Prevention screen="keys" changes={diagnosis?.prevention ?? []} history={canTry ? history : undefined} />
     </div>
   {/if}
   {#if key || detail.gone}
-    {#key `${joined} ${isJobId}`}<KeyHistory
-        query={{ queue: name.queue, key: name.key, jobId: isJobId, seq: null }}
-      />{/key}
+    {#key `${joined} ${isJobId}`}<KeyHistory query={history} />{/key}
   {/if}
   {#if key}
     {@const row = key.row}

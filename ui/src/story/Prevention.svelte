@@ -1,9 +1,9 @@
 <!-- @component One way to prevent a problem, and the other ways on request. -->
 <script lang="ts">
+  import type { KeyHistoryQuery } from '../bindings/KeyHistoryQuery';
   import type { Prevention } from '../bindings/Prevention';
   import type { Trial } from '../bindings/Trial';
   import CopyButton from '../components/CopyButton.svelte';
-  import TryIt from '../composer/TryIt.svelte';
   import Highlighted from '../controls/Highlighted.svelte';
   import Brief from './Brief.svelte';
   import { isUnfolded, setUnfolded } from './folds';
@@ -12,17 +12,30 @@
     screen: string;
     /** Best first. `code` can be empty. */
     changes: Prevention[];
-    /** Absent if nothing can be replayed. */
-    ontry: ((trial: Trial | undefined) => void) | undefined;
+    /** The adds on which a change is simulated. Absent if there are none. */
+    history: KeyHistoryQuery | undefined;
   }
-  let { screen, changes, ontry }: Props = $props();
+  let { screen, changes, history }: Props = $props();
 
   const fold = $derived(`${screen}.otherOptions`);
   const isOpen = $derived(isUnfolded(fold));
+
+  async function compare(query: KeyHistoryQuery): Promise<void> {
+    const { compareInPlayground } = await import('../playground/compare');
+    await compareInPlayground(query);
+  }
 </script>
 
 {#snippet tryIt(trial: Trial | undefined)}
-  {#if trial && ontry}<TryIt testid="{screen}.tryIt" run={() => ontry(trial)} />{/if}
+  {#if trial && history}
+    <button
+      class="btn small"
+      type="button"
+      title="Simulate your adds with this change. No job is added."
+      data-testid="{screen}.tryIt"
+      onclick={() => compare({ ...history, trial })}>Try it</button
+    >
+  {/if}
 {/snippet}
 
 {#if changes[0]}

@@ -68,6 +68,10 @@ pub struct KeyHistoryQuery {
     pub job_id: bool,
     /// An add that the history must include, even if it is too long to show in full.
     pub seq: Option<u64>,
+    /// For a `keyScenario`, the only change to compare with.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub trial: Option<crate::api::view::Trial>,
 }
 
 /// A field of a job that can be large.

@@ -174,7 +174,7 @@ pub struct AddDetail {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub advice: Option<String>,
-    /// The change that `advice` proposes, if a replay can try it.
+    /// The change that `advice` proposes, if the playground can simulate it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub trial: Option<Trial>,

@@ -111,7 +111,7 @@ pub enum FixAction {
 pub struct Prevention {
     pub text: String,
     pub code: String,
-    /// The change as a replay can try it.
+    /// The change as the playground simulates it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub trial: Option<super::Trial>,

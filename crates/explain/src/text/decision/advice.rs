@@ -10,9 +10,8 @@ use onceover_engine::model::deduplication_rule::is_rule_key;
 
 const RUN_AGAIN: &str = "To run again after such an add";
 const LOAD_IN_HANDLER: &str = "To process the newest data, put only an ID in the payload, and load the data in the handler, at the cost of one more read.";
-/// The TTL and the delay that a trial starts with if the advice names none.
+/// The TTL that a trial starts with if the advice names none.
 const TRIAL_TTL_MS: u64 = 5_000;
-const TRIAL_DELAY_MS: u64 = 10_000;
 const REPEATS: &str = "A repeated request can then run twice.";
 
 struct Advice {
@@ -162,8 +161,11 @@ impl Adviser<'_> {
             (JobState::Waiting, 0) => format!("{LOAD_IN_HANDLER} Or {replace}, and set a `delay`. {cost}"),
             _ => return Advice::without_trial(LOAD_IN_HANDLER),
         };
-        let delay_ms = (state == JobState::Waiting).then_some(TRIAL_DELAY_MS);
-        Advice::new(text, Trial { replace: Some(true), delay_ms, ..self.trial() })
+        if state == JobState::Waiting {
+            // The first choice changes the handler, which cannot be simulated.
+            return Advice::without_trial(text);
+        }
+        Advice::new(text, Trial { replace: Some(true), ..self.trial() })
     }
 
     /// Advises on a BullMQ or Bull duplicate whose job had started.
