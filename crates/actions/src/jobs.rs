@@ -3,8 +3,8 @@
 use crate::report::stop_note;
 use crate::{ActionError, Report, queue_name, redis_name};
 use onceover_backend::{
-    Backend, ChangeJobs, Error, Guarded, Job, JobAction, JobChange, JobDetail, JobState, Outcome, Plan, Refusal,
-    Selection, System,
+    Backend, ChangeJobs, Error, Guarded, Job, JobAction, JobChange, JobDetail, JobLinks, JobState, Outcome, Plan,
+    Refusal, Selection, System,
 };
 use onceover_explain::changes::jobs::{change_message, count_with_verb};
 use onceover_explain::text::words::{self, visible};
@@ -64,8 +64,7 @@ pub async fn refusals<const N: usize>(
     let capabilities = backend.capabilities();
     let open: Vec<JobAction> =
         actions.into_iter().filter(|action| action.refusal_by_state(&capabilities, job).is_none()).collect();
-    let links = if open.is_empty() { None } else { backend.job_links(std::slice::from_ref(job), &open).await?.pop() };
-    let links = links.unwrap_or_default();
+    let links = if open.is_empty() { JobLinks::of_state(job.state) } else { backend.links_of(job, &open).await? };
     Ok(actions.map(|action| action.refusal(&capabilities, job, &links)))
 }
 

@@ -2,8 +2,8 @@
 
 use crate::{ActionError, Report, queue_name, redis_name};
 use onceover_backend::{
-    Backend, Capabilities, Capability, Error, Guarded, JobAction, JobChange, JobState, Key, KeyKind, Plan, ReleaseKeys,
-    RestoreKeys, Verdict,
+    Backend, Capabilities, Capability, Consequence, Error, Guarded, JobAction, JobChange, JobState, Key, KeyKind, Plan,
+    ReleaseKeys, RestoreKeys, Verdict,
 };
 use onceover_connect::ServerUrl;
 use onceover_explain::text::words::visible;
@@ -97,7 +97,9 @@ pub async fn removal_refusal(backend: &dyn Backend, held: &Key) -> Result<Option
     };
     let Some(detail) = backend.job(&held.queue.to_string(), &owner.id).await? else { return Ok(None) };
     let remove = JobAction::Change(JobChange::Remove);
-    let links = backend.job_links(std::slice::from_ref(&detail.job), &[remove]).await?.pop().unwrap_or_default();
+    let mut links = backend.links_of(&detail.job, &[remove]).await?;
+    // Such a removal would only block another job instead.
+    links.is_awaited |= links.consequences.contains(&Consequence::LeavesParentWaiting);
     // The capabilities of this connection do not matter, because the fix can be run on another one.
     let refusal = remove.refusal(&Capabilities::all(), &detail.job, &links);
     Ok(refusal.map(|refusal| refusal.to_string()))

@@ -6,7 +6,7 @@ const RETRY: JobAction = JobAction::Change(JobChange::Retry);
 
 fn candidate(id: &'static str, key: Option<&str>, failed_children: &[&str]) -> Candidate<&'static str> {
     let failed_children = failed_children.iter().map(|child| ("q".to_owned(), (*child).to_owned())).collect();
-    let links = JobLinks { failed_children, ..JobLinks::default() };
+    let links = JobLinks { failed_children, ..JobLinks::of_state(crate::JobState::Failed) };
     Candidate { job: id, queue: "q".to_owned(), id: id.to_owned(), key: key.map(str::to_owned), links, refusal: None }
 }
 

@@ -2,6 +2,7 @@
 
 use crate::budget::{CALL_TIMEOUT, LARGE_BYTES, PREVIEW_BYTES, ROUND_TRIP_BYTES};
 use crate::pages::Failing;
+use crate::record::JobEnd;
 use crate::tally::ChangeCounter;
 use crate::{
     Add, AddKey, AddSource, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleanup, Content, Error, ErrorKind,
@@ -258,6 +259,10 @@ impl Backend for Guarded {
 
     async fn load_add(&self, add: &Add) -> Result<Option<Add>> {
         self.read(self.backend.load_add(add)).await
+    }
+
+    async fn removed_job_end(&self, add: &Add) -> Result<Option<JobEnd>> {
+        self.read(self.backend.removed_job_end(add)).await
     }
 
     fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {

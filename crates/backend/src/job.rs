@@ -74,6 +74,8 @@ pub struct Job {
     /// Empty if the job has no name.
     pub name: String,
     pub state: JobState,
+    /// Whether the job is known to be active although its lock has expired.
+    pub is_abandoned: bool,
     /// Opaque token for detecting concurrent changes. Changes when the job finishes, is retried, or its ID is reused.
     pub version: String,
     /// The job's deduplication key, whether or not the job still holds it.
@@ -174,8 +176,8 @@ pub enum JobField {
     Logs,
 }
 
-/// A job with the fields that lists leave out.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+/// A job with the fields that lists leave out. There is no `Default`, so that each backend must state every fact.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JobDetail {
     pub job: Job,
     /// JSON in the server's own format.

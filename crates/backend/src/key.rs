@@ -256,11 +256,19 @@ impl Key {
         if owner.id != earlier.id || !(was_removed || owner.version == earlier.version) {
             return;
         }
-        // A job ID stays stuck after the events that showed it have been trimmed.
-        let is_better = |adds: &Duplicates| {
-            self.kind == KeyKind::Key || before.duplicates.is_none_or(|known| known.count <= adds.count)
+        self.duplicates = match (self.duplicates, before.duplicates) {
+            // The events that showed the earlier adds have been trimmed.
+            (Some(read), Some(known))
+                if read.count < known.count && (read.is_minimum || self.kind == KeyKind::JobId) =>
+            {
+                Some(Duplicates {
+                    count: known.count,
+                    is_minimum: known.is_minimum || read.last_at > known.last_at,
+                    last_at: read.last_at.max(known.last_at),
+                })
+            }
+            (read, known) => read.or(known),
         };
-        self.duplicates = self.duplicates.filter(is_better).or(before.duplicates);
         self.may_be_renewed |= before.may_be_renewed;
         // The earlier read may have searched more events.
         if self.assumption.is_some() && before.assumption == Some(Assumption::BlockedAdds) {

@@ -1,6 +1,7 @@
 //! Gives the queues of one Redis database the names that they have on an Onceover broker, such as `mail@bullmq-3`. Rows, messages and
 //! suggested commands then cannot be mistaken for those of a namesake.
 
+use crate::record::JobEnd;
 use crate::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, CleanBatch, Cleaned, Cleanup, Guarded, IdentityCheck,
     Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks, JobSearch, JobsQuery, Key, NewJob, Omission,
@@ -214,6 +215,10 @@ impl Backend for Labeled {
 
     async fn load_add(&self, add: &Add) -> Result<Option<Add>> {
         Ok(self.inner.load_add(&add.unlabeled()).await?.labeled(self.system))
+    }
+
+    async fn removed_job_end(&self, add: &Add) -> Result<Option<JobEnd>> {
+        self.inner.removed_job_end(&add.unlabeled()).await
     }
 
     fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {

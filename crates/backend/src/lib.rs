@@ -262,6 +262,11 @@ pub trait Backend: Send + Sync {
         Ok(None)
     }
 
+    /// Reads from the server's events how the job that an add created has ended. Call it only for a job that no longer exists.
+    async fn removed_job_end(&self, _add: &Add) -> Result<Option<record::JobEnd>> {
+        Ok(None)
+    }
+
     /// Lists the schedules of one queue or of all queues.
     fn schedules(&self, _queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
         Box::new(Failing(self.capabilities().unsupported(Capability::Schedules)))
@@ -269,7 +274,13 @@ pub trait Backend: Send + Sync {
 
     /// Returns the links of each job, in the same order. Links that none of the `actions` depends on may be left out.
     async fn job_links(&self, jobs: &[Job], _actions: &[JobAction]) -> Result<Vec<JobLinks>> {
-        Ok(jobs.iter().map(JobLinks::of_state).collect())
+        Ok(jobs.iter().map(|job| JobLinks::of_state(job.state)).collect())
+    }
+
+    /// Calls [`Backend::job_links`] for one job.
+    async fn links_of(&self, job: &Job, actions: &[JobAction]) -> Result<JobLinks> {
+        let links = self.job_links(std::slice::from_ref(job), actions).await?.pop();
+        links.ok_or_else(|| Error::new(ErrorKind::Other, "The server did not report the job's links."))
     }
 
     /// Reports a queue's unfinished jobs that have a key to `search`, for as long as its budget lasts.

@@ -88,7 +88,7 @@ impl Guarded {
 
     /// Reads all that a replay needs of a job that has a custom ID and allows a replay.
     pub async fn copy_job(&self, job: &Job) -> Result<JobCopy> {
-        let links = self.job_links(std::slice::from_ref(job), &[JobAction::Replay]).await?.pop().unwrap_or_default();
+        let links = self.links_of(job, &[JobAction::Replay]).await?;
         let (fields, data) = self.read(self.backend.stored_add(job)).await?;
         Ok(JobCopy { job: job.clone(), links, fields, data })
     }
@@ -117,7 +117,7 @@ impl Guarded {
         let (refusal, id, links) = match source {
             ReplaySource::Job(job) => {
                 action.refusal_by_state(&capabilities, job).map_or(Ok(()), Err)?;
-                let links = self.job_links(std::slice::from_ref(job), &[action]).await?.pop().unwrap_or_default();
+                let links = self.links_of(job, &[action]).await?;
                 (action.refusal(&capabilities, job, &links), links.has_custom_id.then(|| job.id.clone()), links)
             }
             ReplaySource::Copy(copy) => (None, Some(copy.job.id.clone()), copy.links.clone()),

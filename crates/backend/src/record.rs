@@ -158,7 +158,13 @@ impl RecordedJob {
             logs_total: self.logs_total,
             runs: self.runs.clone(),
             omitted_runs: self.omitted_runs,
-            ..JobDetail::default()
+            progress: None,
+            is_locked: false,
+            stalls: Some(self.runs.iter().filter(|run| run.outcome == RunOutcome::Stalled).count() as u64),
+            parent: None,
+            children: Vec::new(),
+            has_more_children: false,
+            may_fail: false,
         }
     }
 }

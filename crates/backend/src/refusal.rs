@@ -18,7 +18,9 @@ pub enum JobAction {
 }
 
 /// What ties a job to a worker, a flow or a schedule. [`Backend::job_links`](crate::Backend::job_links) reads it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+///
+/// There is no `Default`, because a forgotten link would allow an action.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JobLinks {
     /// A worker holds the job's lock.
     pub is_locked: bool,
@@ -50,8 +52,22 @@ pub struct JobLinks {
 
 impl JobLinks {
     /// Returns the links that follow from the job's state alone.
-    pub fn of_state(job: &Job) -> JobLinks {
-        JobLinks { is_locked: job.state == JobState::Active, ..JobLinks::default() }
+    pub fn of_state(state: JobState) -> JobLinks {
+        JobLinks {
+            is_locked: state == JobState::Active,
+            is_in_flow: false,
+            is_awaited: false,
+            owns_children: false,
+            is_scheduled: false,
+            is_next_run: false,
+            is_in_group: false,
+            has_custom_id: false,
+            dedup: Dedup::default(),
+            delay_ms: 0,
+            consequences: Vec::new(),
+            failed_children: Vec::new(),
+            unsupported: Vec::new(),
+        }
     }
 }
 

@@ -74,7 +74,16 @@ pub fn option_links(options: &Value) -> JobLinks {
         has_custom_id: !options["jobId"].is_null(),
         delay_ms: options["delay"].as_f64().unwrap_or(0.0) as u64,
         dedup,
-        ..JobLinks::default()
+        is_locked: false,
+        is_in_flow: false,
+        is_awaited: false,
+        owns_children: false,
+        is_scheduled: false,
+        is_next_run: false,
+        is_in_group: false,
+        consequences: Vec::new(),
+        failed_children: Vec::new(),
+        unsupported: Vec::new(),
     }
 }
 

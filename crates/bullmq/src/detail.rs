@@ -8,8 +8,8 @@ use crate::keyspace::Keyspace;
 use crate::servers::Servers;
 use crate::snapshot::may_be_other_hash;
 use crate::value::{is_present, list, text};
-use crate::{atomic, children, flavor, logs, owners, queues, state};
-use onceover_backend::{Content, Error, JobDetail, JobField};
+use crate::{atomic, children, flavor, locks, logs, owners, queues, state};
+use onceover_backend::{Content, Error, JobDetail, JobField, JobState};
 use redis::{Pipeline, Value};
 
 /// Waiting jobs that are searched for an ID without a job, starting with the next one to run. This takes about 1ms.
@@ -56,7 +56,24 @@ async fn read_gone(conn: &Connection, keyspace: &Keyspace, id: &str) -> Result<O
     let responses = atomic::query(conn, &commands).await?;
     let [Value::Int(0), wait, paused, status @ ..] = responses.last().map_or(&[][..], list) else { return Ok(None) };
     let is_listed = is_present(wait) || is_present(paused) || state::parse(status).state.is_some();
-    Ok((is_listed && !is_marker(id)).then(|| JobDetail { job: gone(keyspace, id), ..JobDetail::default() }))
+    Ok((is_listed && !is_marker(id)).then(|| JobDetail {
+        job: gone(keyspace, id),
+        options: Content::default(),
+        result: None,
+        progress: None,
+        worker: None,
+        is_locked: false,
+        stalls: None,
+        errors: Vec::new(),
+        logs: Vec::new(),
+        logs_total: 0,
+        parent: None,
+        children: Vec::new(),
+        has_more_children: false,
+        may_fail: false,
+        runs: Vec::new(),
+        omitted_runs: 0,
+    }))
 }
 
 /// Reads a job; `None` if it does not exist.
@@ -97,8 +114,10 @@ pub async fn read(
     };
     let (children, has_more_children) = children::read(conn, keyspace, id).await?;
     let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
+    let mut job = flavor::of(conn, keyspace).await?.complete_job(row(keyspace, id, state, status.runs_at, &mut record));
+    job.is_abandoned = status.state == Some(JobState::Active) && locks::is_expected(&job) && !status.is_locked;
     Ok(Some(JobDetail {
-        job: flavor::of(conn, keyspace).await?.complete_job(row(keyspace, id, state, status.runs_at, &mut record)),
+        job,
         options: record.take("opts").unwrap_or_default(),
         result: record.take("returnvalue"),
         progress: record.take("progress"),

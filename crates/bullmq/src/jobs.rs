@@ -225,7 +225,9 @@ async fn read(
         row(keyspace, id, state, runs_at, &mut record)
     });
     let flavor = flavor::of(conn, keyspace).await?;
-    Ok(jobs.map(|job| flavor.complete_job(job)).collect())
+    let mut jobs: Vec<Job> = jobs.map(|job| flavor.complete_job(job)).collect();
+    crate::locks::mark_abandoned(conn, keyspace, &mut jobs).await?;
+    Ok(jobs)
 }
 
 /// Returns whether a job matches the search text, fetching its large values if that is necessary and safe. `None` means

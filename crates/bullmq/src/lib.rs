@@ -36,6 +36,7 @@ mod flow_removal;
 mod flow_replay;
 mod forbidden;
 mod identify;
+mod job_end;
 mod jobs;
 mod key_changes;
 mod key_scan;
@@ -43,6 +44,7 @@ mod keyspace;
 mod libraries;
 mod links;
 mod live_adds;
+mod locks;
 mod logs;
 mod lookup;
 mod metrics;
@@ -94,6 +96,7 @@ use crate::detail::Scope;
 use crate::discovery::Discovery;
 use crate::mistyped::reporting;
 use crate::servers::Servers;
+use onceover_backend::record::JobEnd;
 use onceover_backend::{
     Add, AddResult, AddTarget, AddsMode, Backend, BoxFuture, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
     Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobCopy, JobDetail, JobField, JobIdScope, JobLinks,
@@ -296,6 +299,10 @@ impl Backend for BullMq {
 
     async fn load_add(&self, add: &Add) -> Result<Option<Add>, Error> {
         if self.servers.info.has_add_log { add_log::load(&self.servers, add).await } else { Ok(None) }
+    }
+
+    async fn removed_job_end(&self, add: &Add) -> Result<Option<JobEnd>, Error> {
+        job_end::read(&self.servers, add).await
     }
 
     fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {

@@ -11,7 +11,7 @@ use crate::parents::{self, Parent, is_unfinished};
 use crate::servers::Servers;
 use crate::value::{list, number, text};
 use onceover_backend::scripted::option_links;
-use onceover_backend::{Consequence, Error, Job, JobAction, JobChange, JobLinks, JobState};
+use onceover_backend::{Consequence, Dedup, Error, Job, JobAction, JobChange, JobLinks, JobState};
 use redis::{Pipeline, Value, cmd};
 
 /// The suffixes of the Redis keys in which a parent lists its children.
@@ -23,7 +23,7 @@ const FAILED_CHILDREN_MAX: isize = 200;
 pub async fn read(servers: &Servers, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
     // No flow or schedule needs a completed job, and only one with a key can have a deferred add.
     if actions == [JobAction::Clean] && jobs.iter().all(|job| job.state == JobState::Completed && job.key.is_none()) {
-        return Ok(vec![JobLinks::default(); jobs.len()]);
+        return Ok(vec![JobLinks::of_state(JobState::Completed); jobs.len()]);
     }
     let mut links = Vec::with_capacity(jobs.len());
     for same_queue in jobs.chunk_by(|a, b| a.queue == b.queue) {
@@ -90,7 +90,14 @@ async fn read_batch(
             is_scheduled: schedule.is_some() || job.id.starts_with("repeat:"),
             is_in_group: field(2).is_some(),
             consequences: Vec::from_iter(stall_consequence(job, field(4).or_else(|| field(5)))),
-            ..JobLinks::default()
+            // The reads that follow supply these.
+            is_awaited: false,
+            is_next_run: false,
+            has_custom_id: false,
+            dedup: Dedup::default(),
+            delay_ms: 0,
+            failed_children: Vec::new(),
+            unsupported: Vec::new(),
         };
         links.push((found, parent, schedule));
     }
@@ -164,7 +171,7 @@ async fn read_add_options(
         record.load(conn, hash, "opts", "the job's options").await?;
         let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
         let JobLinks { dedup, has_custom_id, delay_ms, .. } = option_links(&options);
-        *links = JobLinks { dedup, has_custom_id, delay_ms, ..std::mem::take(links) };
+        *links = JobLinks { dedup, has_custom_id, delay_ms, ..links.clone() };
     }
     Ok(())
 }

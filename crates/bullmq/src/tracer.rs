@@ -14,7 +14,7 @@ use onceover_backend::trace::{AddOptions, JobEvent, JobEventKind, JobTrace, Libr
 use onceover_backend::{Add, Decision, Dedup, Error, JobState, System};
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-type EntryId = (u64, u64);
+pub type EntryId = (u64, u64);
 
 /// The keys of the jobs that are known so far, by job ID. `None` is a job without a key.
 pub type JobKeys = HashMap<String, Option<String>>;
@@ -191,7 +191,7 @@ pub async fn attach_options(conn: &Connection, keyspace: &Keyspace, adds: &mut [
     Ok(())
 }
 
-fn entry_id(add: &Add) -> Option<EntryId> {
+pub fn entry_id(add: &Add) -> Option<EntryId> {
     let (at, seq) = add.id.split_once('-')?;
     at.parse().ok().zip(seq.parse().ok())
 }

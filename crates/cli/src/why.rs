@@ -39,7 +39,7 @@ async fn ask_listed(server: &AllQueues, address: &ServerUrl, queue: &str, text: 
     }
     let logged = server.logged_job_ids(queue).await?;
     for named in server.for_read(queue).await? {
-        let answer = ask(&named.backend, address, &named.queue, text, &logged).await;
+        let answer = ask(&named.backend, Some(address), &named.queue, text, &logged).await;
         let mut answer = answer.map_err(|error| match &hidden {
             Some(hidden) => Error::new(error.kind, format!("{error} {hidden}")),
             None => error,

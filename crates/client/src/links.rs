@@ -44,8 +44,11 @@ impl Client {
         let awaited = if needs_search { self.awaited_jobs().await? } else { Arc::default() };
         let mut links = Vec::with_capacity(jobs.len());
         for job in jobs {
-            let mut found =
-                if actions.contains(&JobAction::Replay) { self.replay_links(job).await? } else { JobLinks::default() };
+            let mut found = if actions.contains(&JobAction::Replay) {
+                self.replay_links(job).await?
+            } else {
+                JobLinks::of_state(job.state)
+            };
             if job.state == JobState::Failed {
                 found.unsupported.push((JobAction::Edit, FAILED_NOT_EDITABLE.to_owned()));
                 found.consequences.extend((job.links.stalls > 0).then_some(Consequence::MayHaveSucceeded));
@@ -131,7 +134,7 @@ impl Client {
             return Ok(links);
         }
         let links = match self.connection.try_query(json!({ "cmd": "GetJob", "id": job.id })).await? {
-            Err(rejection) if rejection.is_not_found() => return Ok(JobLinks::default()),
+            Err(rejection) if rejection.is_not_found() => return Ok(JobLinks::of_state(job.state)),
             response => replay::links(&response?["job"]),
         };
         *slot() = Some((job.id.clone(), job.version.clone(), links.clone()));

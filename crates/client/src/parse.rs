@@ -1,6 +1,7 @@
 //! Converts responses to the types of `onceover_backend` (docs/protocol.md, "Job record").
 
 use onceover_backend::{Content, Dedup, Error, ErrorKind, Job, JobDetail, JobState, QueueName, RowLinks, Schedule};
+use serde::Deserialize;
 use serde_json::Value;
 
 /// Parses every element of an array. Fails if the value is not an array or any element is invalid.
@@ -40,26 +41,51 @@ pub(crate) fn dedup(record: &Value) -> Dedup {
     }
 }
 
+/// The fields of a job record that the server sets. bunqueue stores the others as a client sent them, so they can have any type.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct JobRecord<'a> {
+    id: &'a str,
+    queue: &'a str,
+    state: JobState,
+    attempts: Option<u64>,
+    stall_count: Option<u64>,
+    started_at: Option<f64>,
+    completed_at: Option<f64>,
+    timeline: Option<Vec<Step>>,
+    has_deferred_add: Option<bool>,
+}
+
+#[derive(Deserialize)]
+struct Step {
+    timestamp: Option<f64>,
+}
+
 /// Converts a job record, which must include its state.
 pub(crate) fn job(job: &Value) -> Option<Job> {
-    let state = JobState::parse(job["state"].as_str()?)?;
-    let last_step = job["timeline"].as_array().and_then(|steps| steps.last()).filter(|_| state == JobState::Failed);
-    let finished_at = timestamp(&job["completedAt"]).or_else(|| timestamp(&last_step?["timestamp"]));
+    let record = JobRecord::deserialize(job).ok()?;
+    let state = record.state;
+    let mut finished_at = record.completed_at;
+    if state == JobState::Failed {
+        finished_at = finished_at.or_else(|| record.timeline?.last()?.timestamp);
+    }
     Some(Job {
-        queue: queue(job["queue"].as_str()?),
-        id: string(&job["id"])?,
+        queue: queue(record.queue),
+        id: record.id.to_owned(),
         name: string(&job["name"]).unwrap_or_default(),
         state,
+        // The protocol does not report locks.
+        is_abandoned: false,
         version: format!("{}/{}/{}", job["createdAt"], state.as_str(), job["attempts"]),
         key: string(&job["uniqueKey"]),
-        attempts: job["attempts"].as_u64(),
+        attempts: record.attempts,
         counts_only_failures: true,
         priority: job["priority"].as_i64(),
         added_at: timestamp(&job["createdAt"]),
         runs_at: timestamp(&job["runAt"]).filter(|_| state == JobState::Delayed),
-        started_at: timestamp(&job["startedAt"]),
+        started_at: record.started_at.map(|at| at as i64),
         removed_at: None,
-        finished_at,
+        finished_at: finished_at.map(|at| at as i64),
         error: string(&job["failedReason"]).map(Content::from),
         data: json(&job["data"]).unwrap_or_default().into(),
         truncated_digest: None,
@@ -67,8 +93,8 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
         links: RowLinks {
             depends_on: job["dependsOn"].as_array().into_iter().flatten().filter_map(string).collect(),
             repeats: job["repeat"].is_object(),
-            has_deferred_add: job["hasDeferredAdd"] == true,
-            stalls: job["stallCount"].as_u64().unwrap_or(0),
+            has_deferred_add: record.has_deferred_add == Some(true),
+            stalls: record.stall_count.unwrap_or(0),
             origin: Some(crate::replay::origin(job)),
         },
     })
@@ -100,7 +126,12 @@ pub(crate) fn detail(record: &Value) -> Option<JobDetail> {
         parent: string(&record["parentId"]),
         children: strings(&record["childrenIds"]),
         may_fail: ["removeDependencyOnFailure", "ignoreDependencyOnFailure"].iter().any(|name| record[name] == true),
-        ..JobDetail::default()
+        has_more_children: false,
+        worker: None,
+        logs: Vec::new(),
+        logs_total: 0,
+        runs: Vec::new(),
+        omitted_runs: 0,
     })
 }
 

@@ -101,7 +101,13 @@ pub(crate) fn links(record: &Value) -> JobLinks {
         dedup: crate::parse::dedup(record),
         delay_ms: original_delay(record).unwrap_or(0),
         unsupported: unknown_delay.into_iter().collect(),
-        ..JobLinks::default()
+        is_locked: false,
+        is_awaited: false,
+        owns_children: false,
+        is_next_run: false,
+        is_in_group: false,
+        consequences: Vec::new(),
+        failed_children: Vec::new(),
     }
 }
 

@@ -141,6 +141,8 @@ pub struct Cache {
     freed: VecDeque<FreedKey>,
     /// Released keys in their state before the release, newest last.
     released: VecDeque<Key>,
+    /// Job IDs that the list lacks, as the UI's search last read them, newest first.
+    pub asked_ids: VecDeque<Key>,
     pub log: Log,
     /// Number of adds received live.
     pub adds: u64,

@@ -7,7 +7,7 @@ use crate::key_summary::{scan_status, stuck};
 use crate::new_job::add_options;
 use crate::origin::Origin;
 use crate::poller::{Poller, is_disconnected};
-use crate::{adds, compose, flow, history, job, keys, queues, replay, requeue, run_schedule, why};
+use crate::{adds, compose, flow, history, job, keys, queues, replay, requeue, run_schedule};
 use onceover_actions::ui;
 use onceover_activity::{Ending, Outcome};
 use onceover_backend::{
@@ -169,7 +169,7 @@ impl Connection {
                 }
                 QueueQuery::KeyHistory(query) => crate::key_history::view(self, query).await?,
                 QueueQuery::KeyScenario(query) => crate::key_history::scenario(self, query).await?,
-                QueueQuery::Why { queue, key } => Reply::Why(why::search(self, queue.as_deref(), &key).await?),
+                QueueQuery::Why { queue, key } => Reply::Why(ui::details::why::search(self, queue, key).await?),
                 QueueQuery::ReleasePreview { queue, key } => {
                     Reply::ReleasePreview(keys::open(self, &queue, &key, false).await?.release)
                 }

@@ -269,6 +269,7 @@ impl Cache {
                 .then(|| options["maxAttempts"].as_u64().or(options["attempts"].as_u64()).unwrap_or(1).max(1))
                 .and_then(|max| u32::try_from(max).ok()),
             progress: job.progress.as_ref().and_then(|progress| progress_label(progress.known_text())),
+            is_abandoned: job.is_abandoned,
             large_bytes: job.data.bytes().filter(|bytes| *bytes > LARGE_BYTES as u64),
             ..facts.row(job.key.as_ref().map(|key| self.job_key(job, key)))
         }

@@ -13,6 +13,7 @@ mod cached_key;
 mod compose;
 mod connection;
 mod connections;
+mod detail_source;
 mod edit;
 pub mod findings;
 mod first_read;

@@ -2,54 +2,10 @@
 
 use crate::connection::Connection;
 use onceover_actions::keys::{removal_refusal, second_block};
-use onceover_actions::why::server;
-use onceover_backend::{Backend, ErrorKind, JobState, Key, KeyKind, QueueName, Verdict};
-use onceover_explain::api::view::{ApiError, Diagnosis, WhySearch};
+use onceover_backend::{Backend, ErrorKind, JobState, Key, KeyKind, Verdict};
+use onceover_explain::api::view::{ApiError, Diagnosis};
 use onceover_explain::rows::values::qualified_id;
 use onceover_explain::text::diagnosis::{Context, add_doubts, diagnose, needs_fix, shorten};
-
-/// Answers for one queue, or for the queues in which the text is in use. The answers name queues by their IDs.
-pub async fn search(connection: &Connection, queue: Option<&str>, text: &str) -> Result<WhySearch, ApiError> {
-    let (backend, known) = (&connection.backend, connection.cached_rows(text));
-    let mut found = match queue {
-        Some(queue) => {
-            let queue = connection.cache().names.qualified(queue);
-            WhySearch { answers: vec![server::predict(backend, &queue, text, &known).await?], note: None }
-        }
-        None => server::search(backend, &likely_queues(connection, text).await?, text, &known).await?,
-    };
-    let mut cache = connection.cache();
-    for why in &mut found.answers {
-        let queue = QueueName { prefix: why.prefix.take(), name: why.queue.clone() };
-        cache.names.register(&queue);
-        why.queue = connection.origin.ids().queue(&queue).into_owned();
-    }
-    Ok(found)
-}
-
-impl Connection {
-    /// Returns the cached keys and job IDs with this text, in all queues.
-    #[must_use]
-    pub fn cached_rows(&self, text: &str) -> Vec<Key> {
-        let cache = self.cache();
-        let names = cache
-            .queues
-            .keys()
-            .flat_map(|queue| [KeyKind::Key, KeyKind::JobId].map(|kind| (queue.clone(), text.to_owned(), kind)));
-        names.filter_map(|name| Some(cache.keys.get(&name)?.key().into_owned())).collect()
-    }
-}
-
-/// Returns the queues, starting with those in which the cache has the text.
-async fn likely_queues(connection: &Connection, text: &str) -> Result<Vec<QueueName>, ApiError> {
-    let mut queues: Vec<QueueName> = connection.cache().queues.keys().cloned().collect();
-    if queues.is_empty() {
-        queues = connection.backend.known_queues().await?;
-    }
-    let cache = connection.cache();
-    queues.sort_by_cached_key(|queue| cache.named(&queue.id(), text).next().is_none());
-    Ok(queues)
-}
 
 /// Returns the cause and the fixes for the details of a row, if it blocks adds until somebody acts.
 pub async fn diagnosis(connection: &Connection, key: &Key) -> Result<Option<Diagnosis>, ApiError> {

@@ -35,7 +35,7 @@ impl Inspector {
             QueueQuery::KeyScenario(query) => Reply::Scenario(Box::new(playground::history::scenario(
                 &crate::keys::history::read(broker?, query).await?,
             )?)),
-            QueueQuery::Why { queue, key } => Reply::Why(crate::why::search(broker?, queue, key).await?),
+            QueueQuery::Why { queue, key } => Reply::Why(ui::details::why::search(self.rows()?, queue, key).await?),
             QueueQuery::ReleasePreview { queue, key } => {
                 Reply::ReleasePreview(release::view(broker?, queue, key).await?)
             }

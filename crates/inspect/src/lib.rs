@@ -21,7 +21,6 @@ mod query;
 pub mod rest;
 mod server;
 mod whatif;
-mod why;
 
 pub use crate::adds::actions::add_for_replay;
 pub use crate::admin::http::HttpHost;

@@ -2,18 +2,19 @@
 //!
 //! A `queue` argument is what the caller typed; see [`QueueSystem::selects`]. Each function fails if the queues cannot be read.
 
+use crate::core_backend::CoreBackend;
 use crate::local_queries::{system_of, unexpected_reply};
 use crate::query::core_access::read_core;
 use crate::query::local_key;
 use crate::server::combine::join_notes;
 use crate::server::redis_lists::record_row;
 use crate::server::redis_lists::{add_row, key_row};
-use crate::why::{address, ask_broker};
 use crate::{Inspector, LocalServer};
-use onceover_actions::why::{self, server::predict};
+use onceover_actions::why;
 use onceover_backend::{Backend, BoxFuture, JobState, Key, Queue, QueueName, QueueSystem};
-use onceover_broker::CoreView;
 use onceover_broker::observe::prometheus::RedisQueue;
+use onceover_broker::{BrokerHandle, BrokerStatus, CoreView};
+use onceover_connect::ServerUrl;
 use onceover_explain::api::request::{JobsQuery, QueueQuery};
 use onceover_explain::api::result::bad_request;
 use onceover_explain::api::view::{ApiError, ApiErrorCode, JobRow, Reply};
@@ -24,6 +25,7 @@ use onceover_inspect_remote::{Connection, QueueKeyCounts};
 use onceover_wire::request::Systems;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 type Result<T> = std::result::Result<T, ApiError>;
@@ -228,12 +230,16 @@ fn job_row(job: &JobRow) -> Value {
 /// Returns the answer of `onceoverd why --json`.
 pub fn why<'a>(server: &'a LocalServer, queue: &'a str, text: &'a str) -> BoxFuture<'a, Result<Value>> {
     Box::pin(async move {
+        if text.is_empty() {
+            return Err(bad_request(why::EMPTY_TEXT));
+        }
         let broker = server.broker();
         let databases = server.databases().await?;
         let mut answers = Vec::new();
         for id in server.namesakes(queue).await?.all() {
             if system_of(id) == QueueSystem::Bunqueue || !databases.contains_key(&system_of(id)) {
-                answers.push(ask_broker(broker, id.clone(), text.to_owned()).await?);
+                answers
+                    .push(why::ask(&CoreBackend(broker.clone()), address(broker).as_ref(), id, text, &[]).await?.why);
                 continue;
             }
             let connection = &databases[&system_of(id)];
@@ -241,14 +247,21 @@ pub fn why<'a>(server: &'a LocalServer, queue: &'a str, text: &'a str) -> BoxFut
             let mut known = connection.cached_rows(text);
             known.iter_mut().for_each(|row| row.queue = local_key::queue(&system_of(id).local_id(row.queue.id())));
             // A command could not reach the queue unless the broker's port serves it.
-            answers.push(match broker.redis_address().and(address(broker)) {
-                Some(address) => why::ask(&backend, &address, id, text, &known).await?.why,
-                None => predict(&backend, id, text, &known).await?,
-            });
+            let address = broker.redis_address().and(address(broker));
+            answers.push(why::ask(&backend, address.as_ref(), id, text, &known).await?.why);
         }
         answers.sort_by_key(|why| !why.diagnosis.blocked);
         Ok(why::to_json(&answers))
     })
+}
+
+/// Returns the address at which a command on this machine reaches the broker, or `None` if it accepts no clients.
+fn address(broker: &BrokerHandle) -> Option<ServerUrl> {
+    let BrokerStatus::Listening { mut addr } = broker.status() else { return None };
+    if addr.ip().is_unspecified() {
+        addr.set_ip(Ipv4Addr::LOCALHOST.into());
+    }
+    Some(ServerUrl::broker(addr))
 }
 
 /// Returns the metrics of each queue. They are all unknown if the queues cannot be read.

@@ -1,5 +1,6 @@
 //! The UI's previews and changes, for the local broker and for connections alike. Each supplies its rows as a [`RowSource`].
 
+pub mod details;
 pub mod flows;
 pub mod jobs;
 pub mod key_preview;

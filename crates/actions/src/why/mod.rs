@@ -1,7 +1,6 @@
 //! Answers what an add with a key or job ID would do now (docs/cli.md, "why").
 //!
-//! `local` and `server` gather the same facts, from the local broker and from any backend. The answer is built from them here, so it
-//! does not depend on the front end.
+//! `server` gathers the facts from any backend. The answer is built from them here, so it does not depend on the front end.
 
 pub mod recent;
 pub mod server;
@@ -55,6 +54,10 @@ pub struct Facts {
     /// Why any prediction for this queue can be wrong.
     pub doubts: Vec<String>,
     pub recent: RecentAdds,
+    /// The custom job ID of the newest add with this key, if that ID still blocks adds.
+    pub blocking_id: Option<String>,
+    /// The text without its surrounding quotes and spaces, if only that is blocked.
+    pub blocked_bare_text: Option<String>,
     /// Whether the key has outlived its queue.
     pub is_queue_deleted: bool,
 }
@@ -77,6 +80,8 @@ impl Facts {
             owner_queue: None,
             doubts: Vec::new(),
             recent: RecentAdds::default(),
+            blocking_id: None,
+            blocked_bare_text: None,
             is_queue_deleted: false,
         }
     }
@@ -115,6 +120,29 @@ impl Facts {
             diagnosis.explanation =
                 format!("New jobs with key {text} are not blocked in {queue}. No job holds that key. {caveat}");
         }
+        self.add_hints(&mut diagnosis);
+        also.iter_mut().chain([&mut diagnosis]).for_each(|diagnosis| add_doubts(diagnosis, &self.doubts));
+        advise_on_payloads(&mut diagnosis, self.recent.rows.as_deref().unwrap_or_default());
+        let why = Why {
+            prefix: self.queue.prefix,
+            queue: self.queue.name,
+            key: self.text,
+            diagnosis,
+            also,
+            recent_adds: self.recent.summaries(),
+            recent_adds_note: self.recent.full_note(),
+            late_duplicates: self.recent.rows.as_deref().and_then(late_summary),
+        };
+        Answer { why, adds: self.recent.rows.unwrap_or_default() }
+    }
+
+    /// Answers without commands and without listing the recent adds.
+    pub fn brief_answer(self) -> Why {
+        Why { recent_adds: None, recent_adds_note: None, ..self.answer(None).why }
+    }
+
+    /// Adds what the user may have meant, and what else can drop the add.
+    fn add_hints(&self, diagnosis: &mut Diagnosis) {
         if let Some(suggestion) = redis_name::suggestion(&self.queue, &self.text).filter(|_| diagnosis.kind.is_none()) {
             "This looks like a name in Redis".clone_into(&mut diagnosis.title);
             diagnosis.certain = false;
@@ -134,22 +162,25 @@ impl Facts {
         if self.is_queue_deleted {
             diagnosis.explanation += " The queue no longer exists, but keys can outlive `obliterate()`.";
         }
-        if let Some(note) = self.rule_note(&diagnosis) {
+        if let Some(note) = self.rule_note(diagnosis) {
             diagnosis.explanation += &format!(" {note}");
         }
-        also.iter_mut().chain([&mut diagnosis]).for_each(|diagnosis| add_doubts(diagnosis, &self.doubts));
-        advise_on_payloads(&mut diagnosis, self.recent.rows.as_deref().unwrap_or_default());
-        let why = Why {
-            prefix: self.queue.prefix,
-            queue: self.queue.name,
-            key: self.text,
-            diagnosis,
-            also,
-            recent_adds: self.recent.summaries(),
-            recent_adds_note: self.recent.full_note(),
-            late_duplicates: self.recent.rows.as_deref().and_then(late_summary),
-        };
-        Answer { why, adds: self.recent.rows.unwrap_or_default() }
+        if let Some(id) = &self.blocking_id
+            && !diagnosis.blocked
+        {
+            diagnosis.explanation += &format!(
+                " However, the last add with this key also had the job ID {}, which still blocks adds. Check that ID too.",
+                code(id)
+            );
+        }
+        if let Some(bare) = &self.blocked_bare_text {
+            "This text has extra quotes or spaces".clone_into(&mut diagnosis.title);
+            diagnosis.certain = false;
+            diagnosis.explanation = format!(
+                "Did you mean {}? New jobs with that key or job ID are blocked. No job holds the text as it was typed.",
+                code(bare)
+            );
+        }
     }
 
     /// Returns the queue whose state explains why an owner has not started.
@@ -201,8 +232,14 @@ impl Facts {
 
 /// Collects the answers of a search. `checked` of `total` queues were read.
 pub fn search_result(text: &str, found: Vec<Facts>, checked: usize, total: usize) -> WhySearch {
-    let mut answers: Vec<Why> = found.into_iter().map(|facts| facts.answer(None).why).collect();
-    answers.retain(|why| why.diagnosis.kind.is_some());
+    let mut answers = Vec::new();
+    for facts in found {
+        let has_blocking_id = facts.blocking_id.is_some();
+        let why = facts.brief_answer();
+        if why.diagnosis.kind.is_some() || has_blocking_id {
+            answers.push(why);
+        }
+    }
     answers.sort_by_key(Why::urgency);
     let hidden = answers.len().saturating_sub(SEARCH_ANSWERS_MAX);
     answers.truncate(SEARCH_ANSWERS_MAX);
@@ -222,9 +259,10 @@ pub fn search_result(text: &str, found: Vec<Facts>, checked: usize, total: usize
     WhySearch { answers, note }
 }
 
-/// Returns whether a job ID is held in the queue itself. A search would otherwise list an ID that spans queues once for each queue.
-pub fn is_held_in(job_id: &Key, queue: &QueueName) -> bool {
-    job_id.queue == *queue
+/// Removes the quotes and spaces that come with a text that is copied from a log or from code. Returns `None` if it has none.
+pub fn bare_text(text: &str) -> Option<&str> {
+    let bare = text.trim_matches(|c: char| c.is_whitespace() || "\"'`“”‘’\u{200b}\u{feff}".contains(c));
+    (bare != text && !bare.is_empty()).then_some(bare)
 }
 
 /// Returns the JSON of the first answer. The answers for other queues with that name are in its `otherQueues`.

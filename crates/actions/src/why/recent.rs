@@ -79,13 +79,12 @@ impl RecentAdds {
 
 /// Returns whether an add had `text` as its key, as its job ID, or as a value that the queue's rule compares, or whether it
 /// replaced the job with that ID.
-pub fn is_relevant(text: &str, key: Option<&str>, job: Option<&str>, replaced: Option<&str>, decision: &str) -> bool {
+pub fn is_relevant(text: &str, add: &Add) -> bool {
     // After other decisions, `job` is the key's owner and not the ID that the add asked for.
-    let names_own_job = decision.starts_with("created")
-        || matches!(decision, "replaced" | "moved" | "existing.job_id" | "existing.elsewhere");
-    key.is_some_and(|key| key == text || is_rule_key_with(key, text))
-        || (names_own_job && job == Some(text))
-        || replaced == Some(text)
+    let names_own_job = add.is_created() || matches!(add.decision.as_str(), "existing.job_id" | "existing.elsewhere");
+    add.key.as_ref().is_some_and(|key| key == text || is_rule_key_with(key, text))
+        || (names_own_job && add.job.as_deref() == Some(text))
+        || [&add.requested_id, &add.unused_id, &add.replaced_job].iter().any(|id| id.as_deref() == Some(text))
 }
 
 /// Returns whether a rule built the key from this value. Such a key is `rule:` and a JSON array of the job name and the values.

@@ -2,17 +2,15 @@
 
 use crate::keys::{removal_refusal, second_block};
 use crate::why::recent::{RecentAdds, is_relevant};
-use crate::why::{Answer, EMPTY_TEXT, Facts, is_held_in, search_result};
+use crate::why::{Answer, EMPTY_TEXT, Facts, bare_text};
 use crate::{queue_name, redis_name};
 use onceover_backend::{
     Add, AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobState, Key, KeyKind, QueueName, QueuePolicy,
     System,
 };
 use onceover_connect::ServerUrl;
-use onceover_explain::api::view::{Why, WhySearch};
 use onceover_explain::query::limits::{WHY_ADDS_TIME_MAX, WHY_QUEUES_MAX, WHY_QUEUES_MIN, WHY_SEARCH_TIME_MAX};
 use onceover_explain::text::content::incomplete_note;
-use onceover_explain::text::words::code;
 
 /// Answers what an add to `queue` with this key or job ID would do now. `address` is used in the commands of the fixes. `known` has
 /// rows from a cache or an add log, which can show more than the server's own records.
@@ -21,32 +19,36 @@ use onceover_explain::text::words::code;
 /// The text is empty, the queue is unknown, or the server cannot be read.
 pub async fn ask(
     backend: &dyn Backend,
-    address: &ServerUrl,
+    address: Option<&ServerUrl>,
     queue: &str,
     text: &str,
     known: &[Key],
 ) -> Result<Answer, Error> {
     let mut facts = read_checked(backend, queue, text, known).await?;
-    facts.recent = recent_adds(backend, &facts.queue.to_string(), text).await;
+    let recent = recent_adds(backend, &facts.queue.to_string(), text).await;
+    add_recent(backend, &mut facts, recent).await;
     // On a replica, a command with this address would fail.
-    let (capabilities, arguments) = (backend.capabilities(), address.arguments());
+    let capabilities = backend.capabilities();
     let read_only = capabilities.reason(Capability::Release);
-    let mut answer = facts.answer(read_only.is_none().then_some(&arguments));
+    let arguments = if read_only.is_none() { address.map(ServerUrl::arguments) } else { None };
+    let mut answer = facts.answer(arguments.as_deref());
     let diagnosis = &mut answer.why.diagnosis;
     if let Some(reason) = read_only.filter(|_| !diagnosis.fixes.is_empty()) {
         diagnosis.explanation += &format!(" {reason}");
     }
     if !diagnosis.blocked {
-        if let Some(id) = blocking_job_id(backend, queue, text, &answer.adds).await {
-            diagnosis.explanation += &format!(
-                " However, the last add with this key also had the job ID {}, which still blocks adds. Check that ID too.",
-                code(&id)
-            );
-        }
         let explanation = std::mem::take(&mut diagnosis.explanation);
         diagnosis.explanation = queue_name::with_other_prefixes(backend, queue, explanation).await;
     }
     Ok(answer)
+}
+
+async fn add_recent(backend: &dyn Backend, facts: &mut Facts, recent: RecentAdds) {
+    if !facts.key.as_ref().is_some_and(Key::blocks_adds) {
+        let adds = recent.rows.as_deref().unwrap_or_default();
+        facts.blocking_id = blocking_job_id(backend, &facts.queue.to_string(), &facts.text, adds).await;
+    }
+    facts.recent = recent;
 }
 
 /// Returns the custom job ID of the newest add with this key, if that ID blocks adds.
@@ -59,35 +61,54 @@ async fn blocking_job_id(backend: &dyn Backend, queue: &str, key: &str, adds: &[
     (held.blocks_adds() && !held.is_generated_id).then_some(held.key)
 }
 
-/// Answers like [`ask`], without recent adds and without commands.
-pub async fn predict(backend: &dyn Backend, queue: &str, text: &str, known: &[Key]) -> Result<Why, Error> {
-    Ok(read_checked(backend, queue, text, known).await?.answer(None).why)
+/// What the UI already has about a text. The UI repeats its questions, so it does not search the server's adds for each.
+pub struct Known {
+    /// The queues to search, most likely first.
+    pub queues: Vec<QueueName>,
+    pub rows: Vec<Key>,
+    /// The adds with the text in all queues, newest first.
+    pub adds: Vec<Add>,
 }
 
-/// Looks for a key or job ID in as many of `queues` as time allows, and in the queue that the text names if it is a name in Redis.
-pub async fn search(
-    backend: &dyn Backend,
-    queues: &[QueueName],
-    text: &str,
-    known: &[Key],
-) -> Result<WhySearch, Error> {
+async fn with_known_adds(backend: &dyn Backend, mut facts: Facts, known: &Known) -> Facts {
+    let mut recent = RecentAdds::start();
+    for add in known.adds.iter().filter(|add| add.queue == facts.queue && is_relevant(&facts.text, add)) {
+        if !recent.record(Some(add.clone())) {
+            break;
+        }
+    }
+    add_recent(backend, &mut facts, recent).await;
+    facts
+}
+
+/// Reads the same facts as [`ask`].
+pub async fn read_queue(backend: &dyn Backend, queue: &str, text: &str, known: &Known) -> Result<Facts, Error> {
+    Ok(with_known_adds(backend, read_checked(backend, queue, text, &known.rows).await?, known).await)
+}
+
+/// Looks for a key or job ID in as many queues as time allows, and in the queue that the text names if it is a name in Redis. Also
+/// returns the number of queues that were checked.
+pub async fn search(backend: &dyn Backend, text: &str, known: &Known) -> Result<(Vec<Facts>, usize), Error> {
     let started = Instant::now();
     let mut found = Vec::new();
-    for queue in queues {
+    for queue in &known.queues {
         let names: Vec<String> = redis_name::readings(queue, text).collect();
         for name in &names {
             found.extend(read_listed(backend, queue, name, known).await?);
         }
     }
     let mut checked = 0;
-    while checked < queues.len().min(WHY_QUEUES_MAX) {
+    for queue in known.queues.iter().take(WHY_QUEUES_MAX) {
         if checked >= WHY_QUEUES_MIN && started.elapsed() >= WHY_SEARCH_TIME_MAX {
             break;
         }
-        found.extend(read_listed(backend, &queues[checked], text, known).await?);
+        found.extend(read_listed(backend, queue, text, known).await?);
+        if let Some(bare) = bare_text(text) {
+            found.extend(read_listed(backend, queue, bare, known).await?);
+        }
         checked += 1;
     }
-    Ok(search_result(text, found, checked, queues.len()))
+    Ok((found, checked))
 }
 
 /// Reads one queue for a search. Returns `None` if the queue was deleted after it was listed.
@@ -95,13 +116,15 @@ async fn read_listed(
     backend: &dyn Backend,
     queue: &QueueName,
     text: &str,
-    known: &[Key],
+    known: &Known,
 ) -> Result<Option<Facts>, Error> {
-    match read(backend, &queue.to_string(), text, known).await {
-        Ok(facts) => Ok(Some(Facts { job_id: facts.job_id.filter(|id| is_held_in(id, queue)), ..facts })),
-        Err(error) if error.kind == ErrorKind::InvalidInput => Ok(None),
-        Err(error) => Err(error),
-    }
+    let mut facts = match read(backend, &queue.to_string(), text, &known.rows).await {
+        Err(error) if error.kind == ErrorKind::InvalidInput => return Ok(None),
+        facts => facts?,
+    };
+    // An ID that spans queues would otherwise be listed once for each of them.
+    facts.job_id.take_if(|id| id.queue != *queue);
+    Ok(Some(with_known_adds(backend, facts, known).await))
 }
 
 async fn read_checked(backend: &dyn Backend, queue: &str, text: &str, known: &[Key]) -> Result<Facts, Error> {
@@ -119,7 +142,12 @@ async fn read_checked(backend: &dyn Backend, queue: &str, text: &str, known: &[K
         }
         unlisted => unlisted?,
     };
-    let facts = read(backend, queue, text, known).await?;
+    let mut facts = read(backend, queue, text, known).await?;
+    if let (None, None, Some(bare)) = (&facts.key, &facts.job_id, bare_text(text))
+        && read(backend, queue, bare, &[]).await?.brief_answer().diagnosis.blocked
+    {
+        facts.blocked_bare_text = Some(bare.to_owned());
+    }
     match unlisted.filter(|_| !facts.shows_queue_is_in_use()) {
         Some(message) => Err(Error::new(ErrorKind::InvalidInput, message)),
         None => Ok(Facts { finished: finished_state(backend, &facts).await, ..facts }),
@@ -154,13 +182,16 @@ async fn read(backend: &dyn Backend, queue: &str, text: &str, known: &[Key]) -> 
 
 /// Adds what is `known` about a row, and the owner's times if the server's keys do not have them.
 async fn complete(backend: &dyn Backend, row: &mut Key, known: &[Key]) {
-    match known.iter().find(|known| (known.kind, &known.key, &known.queue) == (row.kind, &row.key, &row.queue)) {
-        // An add log has no details of the job.
-        Some(logged) if logged.kind == KeyKind::JobId && logged.is_owner_gone() => {
-            row.merge_duplicates(logged.duplicates)
+    for known in known {
+        if (known.kind, &known.key, &known.queue) != (row.kind, &row.key, &row.queue) {
+            continue;
         }
-        Some(cached) => row.inherit(cached),
-        None => {}
+        // An add log has no details of the job.
+        if known.kind == KeyKind::JobId && known.is_owner_gone() {
+            row.merge_duplicates(known.duplicates);
+        } else {
+            row.inherit(known);
+        }
     }
     if let Some(owner) = &mut row.owner
         && matches!(owner.state, JobState::Active | JobState::Delayed)
@@ -195,10 +226,7 @@ pub(crate) async fn recent_adds(backend: &dyn Backend, queue: &str, text: &str) 
             Err(error) => return RecentAdds::unavailable(&error.message),
         };
         for add in rows {
-            let (job, replaced) = (add.job.as_deref(), add.replaced_job.as_deref());
-            let is_wanted = add.requested_id.as_deref() == Some(text)
-                || add.unused_id.as_deref() == Some(text)
-                || is_relevant(text, add.key.as_deref(), job, replaced, add.decision.as_str());
+            let is_wanted = is_relevant(text, &add);
             recent.count_unattributed(&add);
             if !recent.record(is_wanted.then_some(add)) {
                 return recent;

@@ -46,7 +46,7 @@ pub async fn for_job(backend: &dyn Backend, job: &Job, allows_changes: bool) -> 
     if actions.is_empty() {
         return Ok(String::new());
     }
-    let links = backend.job_links(std::slice::from_ref(job), &actions).await?.pop().unwrap_or_default();
+    let links = backend.links_of(job, &actions).await?;
     let (mut notes, mut calls) = (String::new(), String::new());
     for (change, action) in changes.into_iter().zip(actions) {
         let label = if change == JobChange::Retry { "If retried" } else { "Note" };

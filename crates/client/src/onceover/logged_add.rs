@@ -28,7 +28,21 @@ pub async fn load(client: &Client, add: &Add) -> Result<Option<Add>, Error> {
         keep_last: dedup["keepLastIfActive"] == true,
         ..Dedup::default()
     };
-    let links = JobLinks { dedup, delay_ms: request["fields"]["delay"].as_u64().unwrap_or(0), ..JobLinks::default() };
+    let links = JobLinks {
+        dedup,
+        delay_ms: request["fields"]["delay"].as_u64().unwrap_or(0),
+        is_locked: false,
+        is_in_flow: false,
+        is_awaited: false,
+        owns_children: false,
+        is_scheduled: false,
+        is_next_run: false,
+        is_in_group: false,
+        has_custom_id: false,
+        consequences: Vec::new(),
+        failed_children: Vec::new(),
+        unsupported: Vec::new(),
+    };
     Ok(Some(Add { options: Some(request.to_string().into()), links: Some(Box::new(links)), ..found }))
 }
 

@@ -30,8 +30,8 @@ pub const WHY_QUEUES_MAX: usize = 1_000;
 /// Time after which that search stops, once it has checked [`WHY_QUEUES_MIN`] queues.
 pub const WHY_SEARCH_TIME_MAX: Duration = Duration::from_secs(2);
 pub const WHY_QUEUES_MIN: usize = 20;
-/// The local broker's bunqueue queues in which that search looks.
-pub const WHY_LOCAL_QUEUES_MAX: usize = 10_000;
+/// Newest adds with the text, in all queues, that the search takes into account.
+pub const WHY_KNOWN_ADDS_MAX: usize = 200;
 /// Adds shown in a job's timeline.
 pub const JOB_ADDS_MAX: usize = 100;
 /// Bytes of text shown for one payload.

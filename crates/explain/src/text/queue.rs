@@ -56,7 +56,13 @@ pub fn throttle_sentence(queue: &Queue, now: i64) -> Option<String> {
 pub fn job_note(job: &Job, queue: Option<&Queue>, now: i64) -> Option<String> {
     match job.state {
         JobState::Gone => Some(GONE_JOB.to_owned()),
-        JobState::Waiting | JobState::Prioritized => explain(queue?, queue?.health(now, None).status, now),
+        JobState::Waiting | JobState::Prioritized => {
+            let queue = queue?;
+            // The queue's status allows some time for a client that pulls without registering.
+            let is_unserved = queue.has_no_registered_worker && queue.counts.get(&JobState::Active) == Some(&0);
+            explain(queue, queue.health(now, None).status, now)
+                .or_else(|| is_unserved.then(|| "No worker has registered for this queue.".to_owned()))
+        }
         JobState::Active if queue?.timing.stalling.as_ref()?.job == job.id => {
             explain(queue?, QueueStatus::Stalling, now)
         }

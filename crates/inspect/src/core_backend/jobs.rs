@@ -4,7 +4,7 @@ use crate::core_backend::{failure, read, write};
 use crate::jobs::allowed::refusal;
 use crate::query::local_key;
 use onceover_backend::{
-    self as backend, Consequence, JobAction, JobChange, JobLinks, JobState, Outcome, QueueName, Result, Target,
+    self as backend, Consequence, Dedup, JobAction, JobChange, JobLinks, JobState, Outcome, QueueName, Result, Target,
     TwinSearch, WaitingParent,
 };
 use onceover_broker::{BrokerHandle, CoreView};
@@ -54,7 +54,25 @@ pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
     JobLinks {
         consequences: consequences.into_iter().flatten().collect(),
         failed_children: failed.chain(lost).collect(),
-        ..JobLinks::default()
+        is_locked: job.delivery.is_some(),
+        is_in_flow: core.engine.is_in_flow(job),
+        // The engine can remove such a job, so this is a consequence instead of a refusal.
+        is_awaited: false,
+        owns_children: false,
+        is_scheduled: job.repeats(),
+        is_next_run: false,
+        is_in_group: false,
+        has_custom_id: job.has_custom_id,
+        dedup: Dedup {
+            ttl_ms: job.spec.dedup.ttl.map(|ttl| ttl.0.unsigned_abs()),
+            extend: job.spec.dedup.extend,
+            replace: job.spec.dedup.replace,
+            keep_last: job.spec.dedup.keep_last,
+            reschedule: false,
+            is_inferred: false,
+        },
+        delay_ms: job.spec.delay.0.unsigned_abs(),
+        unsupported: Vec::new(),
     }
 }
 
@@ -91,7 +109,9 @@ pub async fn read_links(
             JobLinks { unsupported: refusals.collect(), ..links(core, job) }
         };
         jobs.iter()
-            .map(|job| core.engine.job_by_generation(job.generation).map(with_refusals).unwrap_or_default())
+            .map(|job| {
+                core.engine.job_by_generation(job.generation).map_or(JobLinks::of_state(JobState::Gone), with_refusals)
+            })
             .collect()
     })
     .await

@@ -1,8 +1,11 @@
 //! The local broker's bunqueue queues as a backend, so that the UI changes them through the same plans and previews as a connection.
 
+pub mod adds;
+mod detail_source;
 mod flows;
+pub mod job;
 mod jobs;
-mod keys;
+pub mod keys;
 mod purge;
 mod queued;
 mod row_source;
@@ -11,21 +14,22 @@ pub mod single_job;
 pub use row_source::CoreRows;
 
 use crate::query::core_access::read_core;
-use crate::query::local_queue;
+use crate::query::{local_key, local_queue};
 use onceover_backend::{
-    Backend, Capabilities, Capability, Error, ErrorKind, Failing, IdentityCheck, Job, JobAction, JobChange, JobDetail,
-    JobLinks, JobsQuery, Key, ListedJob, Outcome, Pages, Purge, Queue, QueueName, Result, SetKeyTtl, System, Target,
-    TwinSearch, Writer, async_trait,
+    Add, AddsMode, Backend, Capabilities, Capability, Error, ErrorKind, Failing, IdentityCheck, Job, JobAction,
+    JobChange, JobDetail, JobLinks, JobsQuery, Key, ListedJob, Outcome, Pages, Purge, Queue, QueueName, QueuePolicy,
+    Result, SetKeyTtl, System, Target, TwinSearch, Writer, async_trait,
 };
 use onceover_broker::{BrokerDown, BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, QueueCommand};
 use onceover_engine::api::reply::Reply;
+use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::JobId;
 use std::sync::Arc;
 
-/// Reads only what a plan or a search for copies needs. The UI's lists and details come from the engine's indexes, and its adds and payload edits have
+/// Reads single items, and what a plan or a search for copies needs. The UI's lists come from the engine's indexes, and its adds and payload edits have
 /// MessagePack values and options that [`Writer`] cannot express.
-struct CoreBackend(BrokerHandle);
+pub struct CoreBackend(pub BrokerHandle);
 
 const NOT_THROUGH_BACKEND: &str = "The local broker does not serve this request through its backend.";
 
@@ -63,7 +67,7 @@ fn write_error(error: BrokerDown) -> Error {
 #[async_trait]
 impl Backend for CoreBackend {
     fn title(&self) -> &str {
-        "the local broker"
+        "this broker"
     }
 
     fn system(&self) -> System {
@@ -71,8 +75,8 @@ impl Backend for CoreBackend {
     }
 
     fn capabilities(&self) -> Capabilities {
-        use Capability::{Add, EditData, LiveAdds, LiveCapture, PastAdds, Replay, Requeue, RunSchedule, Schedules};
-        let missing = [Add, EditData, LiveAdds, LiveCapture, PastAdds, Replay, Requeue, RunSchedule, Schedules];
+        use Capability::{Add, EditData, LiveAdds, LiveCapture, Replay, Requeue, RunSchedule, Schedules};
+        let missing = [Add, EditData, LiveAdds, LiveCapture, Replay, Requeue, RunSchedule, Schedules];
         missing.into_iter().fold(Capabilities::all(), |all, missing| all.without(missing, NOT_THROUGH_BACKEND))
     }
 
@@ -90,6 +94,42 @@ impl Backend for CoreBackend {
         found.ok_or_else(|| Error::new(ErrorKind::InvalidInput, format!("Queue {queue} was not found.")))
     }
 
+    async fn has_queue(&self, queue: &str) -> Result<bool> {
+        let name = queue.to_owned();
+        read(&self.0, move |core| {
+            core.engine.lists_queue(&name) || core.engine.schedules().any(|schedule| *schedule.rule.spec.queue == name)
+        })
+        .await
+    }
+
+    async fn known_queues(&self) -> Result<Vec<QueueName>> {
+        read(&self.0, |core| core.engine.queues().iter().map(|queue| local_key::queue(&queue.name)).collect()).await
+    }
+
+    async fn policy(&self, queue: &str) -> Result<QueuePolicy> {
+        let name = queue.to_owned();
+        let rule =
+            read(&self.0, move |core| core.engine.rule_of(&name).map(|rule| serde_json::json!(*rule).to_string()))
+                .await?;
+        Ok(QueuePolicy { queue: local_key::queue(queue), system: System::Onceover, rule, doubts: Vec::new() })
+    }
+
+    async fn job_id(&self, _queue: &str, id: &str) -> Result<Option<Key>> {
+        let id = JobId::parse(id);
+        read(&self.0, move |core| {
+            let job = core.engine.job_by_id(&id).filter(|job| job.is_live())?;
+            Some(local_key::job_id(core, job, &mut BlockerCache::default()))
+        })
+        .await
+    }
+
+    fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
+        match mode {
+            AddsMode::Past => Box::new(adds::PastAdds::new(self.0.clone(), queue)),
+            AddsMode::Live | AddsMode::Capture => Box::new(Failing(unsupported())),
+        }
+    }
+
     async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>> {
         Ok(keys::find(&self.0, vec![(queue.to_owned(), key.to_owned())]).await?.pop().flatten())
     }
@@ -98,15 +138,12 @@ impl Backend for CoreBackend {
         Box::new(queued::UnfinishedJobs::new(self.0.clone(), query))
     }
 
-    async fn job(&self, _queue: &str, id: &str) -> Result<Option<JobDetail>> {
-        let id = JobId::parse(id);
-        let found =
-            read(&self.0, move |core| core.engine.job_by_id(&id).map(|job| queued::describe(core, job))).await?;
-        Ok(found.map(|found| JobDetail { job: queued::with_data(found), ..JobDetail::default() }))
+    async fn job(&self, queue: &str, id: &str) -> Result<Option<JobDetail>> {
+        Ok(job::find(&self.0, id).await?.filter(|found| found.job.queue.name == queue))
     }
 
-    async fn related_job(&self, _name: &str) -> Result<Option<JobDetail>> {
-        Err(unsupported())
+    async fn related_job(&self, name: &str) -> Result<Option<JobDetail>> {
+        job::find(&self.0, name).await
     }
 
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>> {

@@ -29,7 +29,7 @@ pub fn statuses(core: &CoreView<'_>, job: &Job) -> Vec<ActionStatus> {
 /// Returns why the job does not allow the action, or `None` if it does.
 pub fn refusal(core: &CoreView<'_>, action: Action, job: &Job) -> Option<String> {
     let state = backend_state(Some(job.state_name(core.now)));
-    let links = JobLinks { is_locked: job.delivery.is_some(), ..JobLinks::default() };
+    let links = JobLinks::of_state(state);
     let shared = |action: JobAction| action.job_refusal(state, &links).map(|refusal| refusal.to_string());
     let only = |jobs: &str| Some(format!("The job {}. Only {jobs}.", state.predicate()));
     match (action, state) {
@@ -50,8 +50,7 @@ pub fn refusal(core: &CoreView<'_>, action: Action, job: &Job) -> Option<String>
             Some(entry) => can_replay(entry, full_payload(core, entry).is_some()).reason,
             None => Some("The add that created this job is no longer in the add log.".to_owned()),
         },
-        _ => shared(JobAction::Change(JobChange::Remove))
-            .map(|reason| format!("{reason} Wait for it to finish, or mark it as failed first.")),
+        _ => shared(JobAction::Change(JobChange::Remove)),
     }
 }
 

@@ -109,6 +109,10 @@ pub struct JobRow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub disconnected_at: Option<i64>,
+    /// Whether a BullMQ or Bull job is active although its lock has expired.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub is_abandoned: bool,
     /// The progress that an active job has reported, such as `42%`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]

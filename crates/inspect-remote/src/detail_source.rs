@@ -1,0 +1,85 @@
+//! Finds the key, job or add that the UI asks a connection about.
+
+use crate::cache::key_name;
+use crate::connection::Connection;
+use crate::local::broker_down;
+use crate::origin::Origin;
+use onceover_actions::ui::details::DetailSource;
+use onceover_actions::why::recent::is_relevant;
+use onceover_actions::why::server::Known;
+use onceover_backend::{Add, Backend, Key, KeyKind, QueueName, async_trait};
+use onceover_broker::observe::add_log::AddEntry;
+use onceover_explain::api::view::ApiError;
+use onceover_explain::query::limits::WHY_KNOWN_ADDS_MAX;
+
+const ASKED_IDS_MAX: usize = 100;
+
+#[async_trait]
+impl DetailSource for Connection {
+    fn queue_id(&self, queue: &QueueName) -> String {
+        self.cache().names.register(queue);
+        self.origin.ids().queue(queue).into_owned()
+    }
+
+    fn queue_name(&self, id: &str) -> String {
+        self.cache().names.qualified(id)
+    }
+
+    async fn known(&self, text: &str) -> Result<Known, ApiError> {
+        let mut queues: Vec<QueueName> = self.cache().queues.keys().cloned().collect();
+        if queues.is_empty() {
+            queues = self.backend.known_queues().await?;
+        }
+        let rows = self.cached_rows(text);
+        queues.sort_by_cached_key(|queue| rows.iter().all(|row| row.queue != *queue));
+        Ok(Known { queues, rows, adds: self.adds_with(text).await? })
+    }
+
+    fn remember(&self, row: &Key) {
+        if row.duplicates.is_none_or(|adds| adds.count == 0) {
+            return;
+        }
+        let name = key_name(row);
+        let mut cache = self.cache();
+        if cache.keys.get(&name).is_some_and(|held| row.is_unchanged_since(&held.key())) {
+            cache.insert_key(row.clone());
+        } else if row.kind == KeyKind::JobId {
+            cache.asked_ids.retain(|other| key_name(other) != name);
+            cache.asked_ids.push_front(row.clone());
+            cache.asked_ids.truncate(ASKED_IDS_MAX);
+        }
+    }
+}
+
+impl Connection {
+    /// Returns the cached keys and job IDs with this text, in all queues.
+    #[must_use]
+    pub fn cached_rows(&self, text: &str) -> Vec<Key> {
+        let cache = self.cache();
+        let mut rows: Vec<Key> = cache.asked_ids.iter().filter(|id| id.key == text).cloned().collect();
+        for queue in cache.queues.keys() {
+            let held = [KeyKind::Key, KeyKind::JobId].map(|kind| cache.keys.find(queue, text, kind));
+            rows.extend(held.into_iter().flatten().map(|held| held.key().into_owned()));
+        }
+        for id in rows.iter_mut().filter(|row| row.kind == KeyKind::JobId) {
+            id.duplicates = cache.stats_of(id).duplicates_of(id);
+        }
+        rows
+    }
+
+    /// Returns the newest adds that have this key or job ID, in all queues.
+    async fn adds_with(&self, text: &str) -> Result<Vec<Add>, ApiError> {
+        let Origin::Local { broker, .. } = &self.origin else {
+            let cache = self.cache();
+            let adds = cache.log.before(u64::MAX).map(|(_, add)| add).filter(|add| is_relevant(text, add));
+            return Ok(adds.take(WHY_KNOWN_ADDS_MAX).cloned().collect());
+        };
+        let text = text.to_owned();
+        let has_text = move |entry: &&AddEntry| {
+            entry.scripted().is_some_and(|add| [add.key.as_deref(), add.custom_id.as_deref()].contains(&Some(&*text)))
+        };
+        let entries =
+            broker.view(|core| Vec::from_iter(core.add_log.iter().filter(has_text).take(WHY_KNOWN_ADDS_MAX).cloned()));
+        Ok(entries.await.map_err(broker_down)?.iter().filter_map(|entry| self.convert(entry)).collect())
+    }
+}

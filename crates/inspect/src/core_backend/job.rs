@@ -1,0 +1,106 @@
+//! Describes one bunqueue job as a backend would.
+
+use crate::core_backend::{queued, read};
+use onceover_backend::record::{Run, RunOutcome};
+use onceover_backend::{self as backend, Content, JobDetail, Result};
+use onceover_broker::observe::job_record::Worker;
+use onceover_broker::{BrokerHandle, CoreView};
+use onceover_engine::model::ids::JobId;
+use onceover_engine::model::job::{Blob, FailureReason, Job, TimelineEntry};
+use onceover_engine::model::job_spec::Payload;
+use onceover_engine::model::job_state::JobState as State;
+use onceover_engine::model::limits::TIMELINE_MAX;
+use onceover_explain::query::job_errors::{attempt_errors, finish_time, last_error_message};
+
+const CHILDREN_MAX: usize = 1_000;
+
+pub async fn find(broker: &BrokerHandle, id: &str) -> Result<Option<JobDetail>> {
+    let id = JobId::parse(id);
+    let found = read(broker, move |core| core.engine.job_by_id(&id).map(|job| describe(core, job))).await?;
+    Ok(found.map(|(detail, data)| JobDetail { job: queued::with_data((detail.job, data)), ..detail }))
+}
+
+/// Returns the payload separately. The options, the result and the log are not loaded, because JSON cannot express them exactly.
+pub fn describe(core: &CoreView<'_>, job: &Job) -> (JobDetail, Option<Payload>) {
+    let (row, data) = queued::describe(core, job);
+    let (runs, omitted_runs) = runs(core, job);
+    let errors =
+        attempt_errors(job).into_iter().rev().map(|error| format!("{}\n{}", error.message, error.stack).into());
+    let detail = JobDetail {
+        job: backend::Job {
+            counts_only_failures: true,
+            priority: Some(job.priority.into()),
+            started_at: job.started_at.map(|at| at.0),
+            finished_at: (!job.is_live()).then(|| finish_time(job).0),
+            error: last_error_message(job).map(Content::from),
+            ..row
+        },
+        options: Content::not_loaded(None),
+        result: (!matches!(job.result, Blob::Absent)).then(|| Content::not_loaded(None)),
+        progress: Some(job.progress.to_string().into()),
+        worker: runs.last().and_then(|run| run.worker.clone()),
+        is_locked: job.delivery.is_some(),
+        stalls: Some(job.stall_count.into()),
+        errors: errors.collect(),
+        logs: Vec::new(),
+        logs_total: job.rare().map_or(0, |rare| rare.logs.len() as u64),
+        parent: job.parent_id().map(ToString::to_string),
+        children: job.children_ids().iter().take(CHILDREN_MAX).map(ToString::to_string).collect(),
+        has_more_children: job.children_ids().len() > CHILDREN_MAX,
+        may_fail: job
+            .spec
+            .rare
+            .as_ref()
+            .is_some_and(|rare| rare.remove_dependency_on_failure || rare.ignore_dependency_on_failure),
+        runs,
+        omitted_runs,
+    };
+    (detail, data)
+}
+
+/// Returns the runs in the add log, or else those in the job's own timeline, and how many came before them.
+fn runs(core: &CoreView<'_>, job: &Job) -> (Vec<Run>, u64) {
+    let steps = job.timeline();
+    if let Some(record) = core.add_log.creator(job.generation).and_then(|entry| entry.record.as_ref())
+        && let Some(first) = record.runs.first()
+    {
+        // A crash can have lost the earliest runs.
+        let earlier = steps.iter().filter(|step| step.state == State::Active && step.at.0 < first.started_at).count();
+        let runs = record.runs.iter().map(|run| run.labeled(|worker| label(core, worker)));
+        return (runs.collect(), record.omitted_runs.max(earlier as u64));
+    }
+    let runs: Vec<Run> = (0..steps.len()).filter_map(|index| timeline_run(core, job, &steps[index..])).collect();
+    // A full timeline lacks the newest runs.
+    if steps.len() == TIMELINE_MAX { (Vec::new(), runs.len() as u64) } else { (runs, 0) }
+}
+
+/// Returns the run that the first step starts, if it does.
+fn timeline_run(core: &CoreView<'_>, job: &Job, steps: &[TimelineEntry]) -> Option<Run> {
+    let start = steps.first().filter(|step| step.state == State::Active)?;
+    let worker = start.worker.clone().map(|name| label(core, &Worker { name: Some(name), client: None }));
+    let run = Run::started(start.at.0, worker);
+    // An expired lock has no timeline entry.
+    let mut failures = job.rare().into_iter().flat_map(|rare| &rare.failed_attempts);
+    if let Some(stall) =
+        failures.find(|failure| failure.started_at == Some(start.at) && failure.reason == FailureReason::Stalled)
+    {
+        return Some(Run { ended_at: Some(stall.failed_at.0), outcome: RunOutcome::Stalled, ..run });
+    }
+    let Some(end) = steps.get(1).filter(|next| next.state != State::Active) else { return Some(run) };
+    let outcome = match end.state {
+        _ if end.is_redelivery() => RunOutcome::Redelivered,
+        State::Completed => RunOutcome::Completed,
+        State::Failed => RunOutcome::Failed,
+        _ => RunOutcome::Requeued,
+    };
+    // Only an automatic retry has an attempt number.
+    let is_final =
+        matches!(end.state, State::Completed | State::Failed) && steps.get(2).is_none_or(|next| next.attempt.is_none());
+    Some(Run { ended_at: Some(end.at.0), outcome, error: end.error.clone(), is_final, ..run })
+}
+
+/// Prefers the name under which the worker has registered.
+fn label(core: &CoreView<'_>, worker: &Worker) -> String {
+    let registered = core.engine.workers().find(|other| worker.name.as_deref() == Some(&other.worker_id));
+    registered.map_or_else(|| worker.label(), |registered| registered.name.clone())
+}
