@@ -2,10 +2,9 @@
 from playwright.sync_api import expect
 
 from attach.servers import Program, Redis
-from kit.assertions import same, until
 
 
-def test_keep_one_copy_after_connecting(browser, broker):
+def test_queued_copies_lead_to_their_jobs(browser, broker):
     with Redis() as redis, Program(redis) as program:
         for _ in range(3):
             program.ask("send", "bullmq6", "bull", "mail")
@@ -19,8 +18,5 @@ def test_keep_one_copy_after_connecting(browser, broker):
         at("connect.look").click()
         expect(at("alerts.active").first).to_contain_text("doc-undefined")
         page.locator('[data-kind="queued_copies"]').get_by_test_id("alerts.fix").click()
-        expect(at("jobs.bulk.dialog")).to_contain_text("Job 1 is kept")
-        at("jobs.bulk.dialog.confirm").click()
-        until("one copy is left", lambda: redis("LLEN", "bull:mail:wait") == 1)
-        same(redis("LRANGE", "bull:mail:wait", 0, -1), ["1"])
-        expect(at("header.alerts")).to_have_attribute("data-count", "1")
+        expect(at("jobs.row")).to_have_count(3)
+        expect(at("jobs.bulk.dialog")).to_have_count(0)

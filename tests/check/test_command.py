@@ -1,8 +1,6 @@
-"""The options and exit codes of `check`, and the removal of copies."""
+"""The options and exit codes of `check`."""
 import json
 import shlex
-
-import pytest
 
 from actions.places import HOUR, on
 from attach.servers import onceoverd, rows
@@ -55,47 +53,18 @@ def test_a_partial_count_says_so(place):
 
 
 @on("redis bullmq6", "local bullmq5", "redis bull4")
-def test_the_printed_command_keeps_one_copy(place):
+def test_the_printed_command_lists_the_copies(place):
     jobs = add_copies(place)
     [command] = [row["command"] for row in check(place.server.url)[1] if row["pattern"] == "ship"]
-    code, _, said = onceoverd(*shlex.split(command)[1:], "--yes")
-    contains(said, "One job is kept for each of 2 payloads")
-    same((code, [row["id"] for row in rows("jobs", place.server.url)]), (0, [jobs[0], jobs[2], jobs[4], jobs[5]]))
-    same(onceoverd(*shlex.split(command)[1:], "--yes")[0], 3)
-
-
-@on("redis bullmq6")
-def test_the_final_state_of_related_jobs_is_kept(place):
-    for is_on in (True, False, True):
-        place.do("send", data={"user": 1, "isOn": is_on})
-    same(onceoverd("remove", place.server.url, "--queue", "mail", "--copies", "*", "--yes")[0], 0)
-    same([row["data"]["isOn"] for row in rows("jobs", place.server.url)], [False, True])
-
-
-@on("redis bullmq6")
-def test_the_preview_says_that_copies_have_different_keys(place):
-    for key in ("sync-x8f3", "sync-9k2q"):
-        place.do("send", options=place.key(key))
-    preview = place.ask("jobsPreview", action="remove", jobs={"by": "copies", "queue": place.queue, "name": "*"})
-    contains(preview["note"], "different keys", "`sync-x8f3`", "`sync-9k2q`")
-
-
-@on("redis bullmq6", "local bullmq6")
-@pytest.mark.parametrize("change", ["take", "remove"])
-def test_copies_stay_if_the_kept_job_has_changed(place, change):
-    first, second = (place.do("send") for _ in range(2))
-    selection = {"action": "remove", "jobs": {"by": "copies", "queue": place.queue, "name": "*"}}
-    preview = place.ask("jobsPreview", **selection)
-    contains(preview["note"], f"Job `{first}` is kept")
-    place.do(change, id=first)
-    contains(place.ask("bulkJobs", **selection, plan=preview["plan"])["message"], "Nothing was removed")
-    same(place.do("state", id=second), "waiting")
+    assert [row["id"] for row in rows(*shlex.split(command)[1:])] == jobs[:4]
+    assert len(rows("jobs", place.server.url)) == 6
 
 
 def test_bunqueue_queues(broker):
     address = f"127.0.0.1:{broker.port}"
     with broker.connect() as wire:
-        copies = [wire.call("PUSH", queue="mail", data={"to": "ada", "traceId": trace})["id"] for trace in "abc"]
+        for trace in "abc":
+            wire.call("PUSH", queue="mail", data={"to": "ada", "traceId": trace})
         children = [wire.call("PUSH", queue="parts", data={}, groupId=group)["id"] for group in "ab"]
         wire.call("PUSH", queue="parts", data={"n": 1}, uniqueKey="doc-None", dependsOn=children)
         for text, trace in (("a", "1"), ("a", "2"), ("b", "3")):
@@ -105,8 +74,5 @@ def test_bunqueue_queues(broker):
         same({(row["queue"], row["code"], row["count"]) for row in check(address)[1]}, {(*row, 3 if row[0] == "mail" else 1) for row in expected})
         same({(alert["queue"], alert["kind"].replace("_", "-")) for alert in broker.rpc({"type": "alerts"})["active"]}, expected)
         same([row["warn"] for row in broker.rpc({"type": "adds", "filter": "queue:docs", "limit": 9})["rows"]], [True, False, False])
-        selection = {"action": "remove", "jobs": {"by": "copies", "queue": "mail", "name": "*"}}
-        assert broker.rpc({"type": "bulkJobs", **selection, "plan": broker.rpc({"type": "jobsPreview", **selection})["plan"]})["ok"]
-        same([wire.call("GetState", id=job)["state"] for job in copies], ["waiting", "unknown", "unknown"])
         assert broker.rpc({"type": "muteQueue", "queue": "docs", "kind": "lost_change", "muted": True})["ok"]
-        same({alert["kind"]: alert["muted"] for alert in broker.rpc({"type": "alerts"})["active"]}, {"missing_value": False, "lost_change": True})
+        same([alert["kind"] for alert in broker.rpc({"type": "alerts"})["active"] if alert["muted"]], ["lost_change"])

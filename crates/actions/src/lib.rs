@@ -4,6 +4,7 @@
 //! A target that has changed since it was read is skipped. The result is a [`Report`].
 
 pub mod adds;
+pub mod exact_copies;
 pub mod jobs;
 pub mod keys;
 pub mod patterns;

@@ -184,7 +184,7 @@ impl BulkArgs {
 pub(crate) struct RemoveArgs {
     #[command(flatten)]
     bulk: BulkArgs,
-    /// Remove the queued copies of jobs with this name, and keep one of each. '*' selects every name
+    /// Remove consecutive, identical jobs with this name, except the first. '*' selects every name
     #[arg(long, value_name = "NAME", conflicts_with_all = ["all", "id", "state", "find", "filter", "limit"])]
     copies: Option<String>,
 }

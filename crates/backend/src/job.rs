@@ -117,6 +117,19 @@ pub struct RowLinks {
     /// How often the job has stalled.
     pub stalls: u64,
     pub origin: Option<JobOrigin>,
+    /// A backend may leave this out unless [`JobsQuery::with_options`] is set.
+    pub options: Option<ListedOptions>,
+}
+
+/// A summary of a job's options, for comparing jobs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ListedOptions {
+    /// Equal for two jobs if all their options are. It is valid only within this process.
+    pub digest: u64,
+    /// The server chose the job's ID.
+    pub has_generated_id: bool,
+    /// The due time, on a server that orders its waiting jobs by it.
+    pub ready_at: Option<i64>,
 }
 
 /// How a job was added.
@@ -260,6 +273,8 @@ pub struct JobsQuery {
     pub skip_data: bool,
     /// The caller needs no larger payloads, so the backend may leave them [`Content::NotLoaded`].
     pub data_bytes_max: Option<u64>,
+    /// The caller needs [`RowLinks::options`].
+    pub with_options: bool,
     /// Lists the jobs that have been removed instead. Only a broker's add log has them, so no other backend is asked.
     pub removed: bool,
 }

@@ -74,7 +74,9 @@ pub use error::{Error, ErrorKind, Result, explain_rejection};
 pub use flows::{FLOW_JOBS_MAX, RemoveFlow, ReplayFlow};
 pub use guarded::{Guarded, WriteAccess};
 pub use identity::IdentityCheck;
-pub use job::{Job, JobChange, JobDetail, JobField, JobOrigin, JobSearch, JobState, JobsQuery, RowLinks};
+pub use job::{
+    Job, JobChange, JobDetail, JobField, JobOrigin, JobSearch, JobState, JobsQuery, ListedOptions, RowLinks,
+};
 pub use key::{
     Assumption, Blocker, Dedup, Duplicates, JobIdScope, Key, KeyKind, Owner, RENEWAL_MIN_MS, Retention, Verdict,
 };

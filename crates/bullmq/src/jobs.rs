@@ -143,6 +143,9 @@ impl Jobs {
             let remaining: HashSet<String> = remaining.iter().filter_map(|(id, _)| text(id)).collect();
             rows.retain(|job| job.state != JobState::Gone || remaining.contains(&job.id));
         }
+        if self.query.with_options {
+            crate::listed_options::read(conn, keyspace, &mut rows).await?;
+        }
         for job in rows {
             if self.reported.contains(&job.id) {
                 continue;

@@ -43,6 +43,7 @@ mod key_scan;
 mod keyspace;
 mod libraries;
 mod links;
+mod listed_options;
 mod live_adds;
 mod locks;
 mod logs;

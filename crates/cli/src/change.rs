@@ -3,8 +3,8 @@
 use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt, note_unsupported_filter};
 use crate::search::{JobMatcher, Matches};
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, scan_progress};
+use onceover_actions::exact_copies::ExactCopies;
 use onceover_actions::jobs::CompletedJobs;
-use onceover_actions::patterns::copies::{self, KEPT_JOB_CHANGED, Kept};
 use onceover_actions::{ActionError, jobs as actions, queue_name};
 use onceover_args::jobs::ChangeOptions;
 use onceover_backend::{
@@ -13,6 +13,7 @@ use onceover_backend::{
 };
 use onceover_connect::ServerUrl;
 use onceover_explain::text::visible;
+use onceover_explain::text::words::plural;
 use onceover_terminal as terminal;
 use serde_json::json;
 use std::collections::{HashMap, HashSet};
@@ -27,10 +28,12 @@ const SKIPPED_JOBS_MAX: usize = 20;
 
 /// Applies a change to one job, or to every job of a queue that matches the options.
 pub async fn change(backend: &Guarded, address: &ServerUrl, args: &ChangeOptions) -> Result<u8, Error> {
-    let mut kept = Kept::default();
+    let mut copies = None;
     let (jobs, matches) = match (&args.id, &args.copies_of) {
         (Some(id), _) => (find_one(backend, args, id).await?, HashMap::new()),
-        (None, Some(name)) => (find_copies(backend, &args.queue, name, &mut kept).await?, HashMap::new()),
+        (None, Some(name)) => {
+            (copies.insert(find_copies(backend, &args.queue, name).await?).to_remove(), HashMap::new())
+        }
         (None, None) => find_all(backend, args).await?,
     };
     if jobs.is_empty() {
@@ -39,15 +42,21 @@ pub async fn change(backend: &Guarded, address: &ServerUrl, args: &ChangeOptions
     let found = jobs.len();
     let plan = plan(backend, args, jobs).await?;
     preview(backend, args, &plan, &matches);
-    kept.note().inspect(|text| note(text));
+    if let Some(copies) = &copies {
+        note(copies.note());
+    }
     if plan.targets.len() + plan.skipped.len() < found {
         note(format!("--limit selected {} of {found} matching jobs.", plan.targets.len()));
     }
     if !plan.targets.is_empty() && !args.yes && !is_confirmed(&question(&plan)) {
         return Ok(FAILURE);
     }
-    if !kept.is_unchanged(backend).await? {
-        note(KEPT_JOB_CHANGED);
+    if let Some((copies, name)) = copies.zip(args.copies_of.as_ref())
+        && !copies.is_confirmed_by(&ExactCopies::find(backend, &args.queue, name).await?)
+    {
+        note(
+            "Nothing was removed, because a job has started or changed since the preview. If the queue is busy, pause it first.",
+        );
         return Ok(CHANGED);
     }
     // A schedule always has a next run, which `--all` is not meant to include.
@@ -206,16 +215,22 @@ async fn find_one(backend: &dyn Backend, args: &ChangeOptions, id: &str) -> Resu
     Ok(Vec::new())
 }
 
-/// Returns the copies to remove, and sets the jobs to keep. If there are none, prints that.
-async fn find_copies(backend: &dyn Backend, queue: &str, name: &str, kept: &mut Kept) -> Result<Vec<Job>, Error> {
-    let found = copies::find_named(backend, queue, name).await?;
-    found.partial.iter().for_each(|text| terminal::warn(text));
-    let jobs;
-    (jobs, *kept) = found.into_removal(usize::MAX);
-    if jobs.is_empty() {
-        note(format!("No copies of jobs named `{}` were found in {}.", visible(name), visible(queue)));
+/// Searches for exact copies. If there are none, prints that.
+async fn find_copies(backend: &dyn Backend, queue: &str, name: &str) -> Result<ExactCopies, Error> {
+    let copies = ExactCopies::find(backend, queue, name).await?;
+    if copies.uncompared > 0 {
+        terminal::warn(&format!(
+            "Skipped {} whose payload or options cannot be compared.",
+            plural(copies.uncompared, "job")
+        ));
     }
-    Ok(jobs)
+    if copies.is_empty() {
+        note(format!("No copies of jobs named `{}` were found in {}.", visible(name), visible(queue)));
+        note(
+            "Copies have the same name, payload, options and key, no custom job ID, and no different job between them.",
+        );
+    }
+    Ok(copies)
 }
 
 /// Returns all matching jobs, and what matched in each by its ID. If there are none, prints that.

@@ -19,6 +19,7 @@ mod job;
 mod job_list;
 mod link;
 mod links;
+mod listed_options;
 mod onceover;
 mod packed;
 mod page_size;

@@ -145,6 +145,7 @@ fn search(connection: &Connection, query: &JobsQuery, filter: &Filter<Field>) ->
 pub fn backend_query(connection: &Connection, query: &JobsQuery, filter: &Filter<Field>) -> BackendQuery {
     let is_selected = |candidate: &JobState| Some(backend_state_view(*candidate)) == query.state;
     BackendQuery {
+        with_options: false,
         data_bytes_max: None,
         removed: false,
         queue: query.queue.as_ref().map(|queue| connection.cache().names.qualified(queue)),

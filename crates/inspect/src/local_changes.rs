@@ -146,7 +146,7 @@ impl Inspector {
                     .map(|(system, ids)| (system, JobSelection::Ids { ids }))
                     .collect());
             }
-            JobSelection::Matching { queue: Some(ref mut queue), .. } | JobSelection::Copies { ref mut queue, .. } => {
+            JobSelection::Matching { queue: Some(ref mut queue), .. } => {
                 if is_previewed {
                     *queue = server.resolve(queue).await?;
                 }

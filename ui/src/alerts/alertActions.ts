@@ -5,7 +5,6 @@ import type { AlertCause } from '../bindings/AlertCause';
 import type { AlertKind } from '../bindings/AlertKind';
 import type { PastAlert } from '../bindings/PastAlert';
 import { periodSince } from '../history/periods';
-import { askForMany } from '../jobs/jobActions.svelte';
 import { askAboutOpenKey, bulk } from '../keys/keyActions.svelte';
 import { rowId } from '../keys/why';
 import { brokerNow } from '../lib/clock.svelte';
@@ -22,10 +21,7 @@ export type Mute =
 
 const canRelease = (): boolean => !live.readOnly && live.offers('release');
 
-const canRemove = (): boolean => !live.readOnly && live.offers('remove');
-
 export function fixLabel({ fix }: ActiveAlert): string {
-  if (fix.action === 'keepOneCopy' && !canRemove()) return 'View jobs';
   if (fix.action !== 'releaseKeys' || canRelease()) return fix.label;
   return fix.key === null ? 'View keys' : 'View key';
 }
@@ -38,12 +34,6 @@ export async function openFix({ queue, kind, fix }: ActiveAlert): Promise<void> 
   if (fix.action === 'viewFailedJobs') return go('jobs', { queue, state: 'failed' });
   if (fix.action === 'viewWaitingJobs') return go('jobs', { queue, state: 'waiting' });
   if (fix.action === 'viewAdds') return go('adds', { q: `${queueTerm(queue)} ${fix.filter ?? ''}`.trim() });
-  if (fix.action === 'keepOneCopy') {
-    go('jobs', { queue });
-    await tick();
-    if (canRemove()) askForMany('remove', { by: 'copies', queue, name: fix.key ?? '*' });
-    return;
-  }
   // The Keys screen explains any ID that is searched for, even one that it does not list.
   if (!fix.filter) return go('keys', { q: `${queueTerm(queue)} "${fix.key?.replace(/[\\"]/g, '\\$&')}"` });
   const isJobId = fix.action === 'viewJobIds' || kind === 'stuck_job_ids';

@@ -10,6 +10,6 @@ export type AlertFix = { action: AlertFixAction, label: string,
  */
 filter: string | null, 
 /**
- * The affected key or job ID, if there is only one. For copies, the name of their jobs.
+ * The affected key or job ID, if there is only one.
  */
 key: string | null, };

@@ -5,4 +5,4 @@ import type { JobState } from "./JobState";
 /**
  * The jobs that a bulk action applies to, at most 10,000.
  */
-export type JobSelection = { "by": "ids", ids: Array<string>, } | { "by": "matching", queue: string | null, state: JobState | null, filter: string, exactly: ExactMatch | null, } | { "by": "copies", queue: string, name: string, };
+export type JobSelection = { "by": "ids", ids: Array<string>, } | { "by": "matching", queue: string | null, state: JobState | null, filter: string, exactly: ExactMatch | null, };

@@ -21,8 +21,6 @@ const DAY_MS: u64 = 86_400_000;
 const TIME_UNITS: [u64; 12] =
     [1, 1_000, 5_000, 10_000, 30_000, 60_000, 300_000, 600_000, 900_000, 1_800_000, 3_600_000, DAY_MS];
 const UUID_LENGTH: usize = 36;
-/// A longer number is more likely to be random.
-const RECORD_DIGITS_MAX: usize = 9;
 
 /// Returns the missing value that is a whole part of the text, as in `user:undefined` or `vNaN`.
 pub fn missing_value(text: &str) -> Option<&'static str> {
@@ -105,27 +103,10 @@ fn without_uuids(id: &str) -> String {
     kept
 }
 
-/// Returns the part of a job ID that a program chose to name the work. A counter, a bare UUID and the time of the add name nothing.
-pub fn chosen_part(id: &str, at: i64) -> String {
-    if is_uuid(id) || id.bytes().all(|byte| byte.is_ascii_digit()) {
-        return String::new();
-    }
-    numbers(id).filter(|digits| is_time_near(digits, at)).fold(id.to_owned(), |id, digits| id.replace(digits, ANY))
-}
-
-/// Returns the parts of an ID that can name a record: its words, as in `tenant-acme`, and its short numbers, as in `order-500`. In an ID
-/// with a time, the numbers do not count.
-pub fn record_parts(id: &str, at: i64) -> String {
-    let has_time = has_time(id, at);
-    let chosen = without_uuids(&chosen_part(id, at));
-    let mut parts = Vec::new();
-    for part in chosen.split(|letter: char| !letter.is_alphanumeric()).filter(|part| !part.is_empty()) {
-        let is_number = part.len() <= RECORD_DIGITS_MAX && part.bytes().all(|byte| byte.is_ascii_digit());
-        if part.chars().all(char::is_alphabetic) || (is_number && !has_time) {
-            parts.push(part);
-        }
-    }
-    parts.join(" ")
+/// Returns whether a key or ID contains the time of its add, which makes it differ for equal tasks.
+pub fn has_add_time(id: &str, at: i64) -> bool {
+    // A count of days has five digits, as do many record numbers.
+    numbers(id).any(|digits| digits.len() > 5 && is_time_near(digits, at))
 }
 
 #[cfg(test)]
@@ -169,23 +150,6 @@ mod tests {
         let uuid = "job-abcdefab-8c55-4a69-b395-a4bbe43d53dd";
         let ids = ["sync-ada", "sync-42-full", "backup", "p7-0", "send:mail:é", uuid, ""];
         assert_eq!(ids.map(pattern), ["sync-*", "sync-*", "backup", "*", "send:mail:*", "job-*", ""]);
-    }
-
-    #[test]
-    fn words_and_short_numbers_name_a_record() {
-        let ids = [
-            "tenant-acme",
-            "ada@a.com",
-            "order-500",
-            "acme-2026-12-31",
-            "sync-1798687089861-x8f3k2",
-            "17",
-            "a-abcdefab-8c55-4a69-b395-a4bbe43d53dd",
-        ];
-        assert_eq!(
-            ids.map(|id| record_parts(id, NOW)),
-            ["tenant acme", "ada a com", "order 500", "acme", "sync", "", "a"]
-        );
     }
 
     #[test]

@@ -110,11 +110,7 @@ impl Patterns {
         // A single job has no copy, but if no add shows its ID, it has to be read for that.
         let queued: u64 = copies::QUEUED.iter().map(|state| queue.count(*state)).sum();
         if queued > u64::from(self.has_adds) {
-            let visit = |job: &Job| {
-                self.record_job(job);
-                true
-            };
-            let copies = copies::find(backend, &name, limits, visit).await?;
+            let copies = copies::find(backend, &name, limits, |job| self.record_job(job)).await?;
             sets = copies.sets;
             found.partial = copies.partial;
         }

@@ -1,7 +1,6 @@
 //! Handles the UI's requests to retry, promote, requeue and remove jobs.
 
 use crate::jobs::{self, CompletedJobs};
-use crate::patterns::copies::{self, KEPT_JOB_CHANGED, Kept};
 use crate::ui::{Applied, FoundJobs, RowSource, Snapshot, require_write_access};
 use crate::{Report, SkipReason};
 use onceover_backend::{Capability, ChangeJobs, Job, JobChange, Plan};
@@ -11,7 +10,7 @@ use onceover_explain::api::view::{
     Action, ActionResult, ApiError, JobCounts, JobState, JobsPreview, RefusalCode, Skipped,
 };
 use onceover_explain::changes::jobs::{job_change, selection_kind, too_many_note};
-use onceover_explain::query::limits::{BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
+use onceover_explain::query::limits::{BULK_JOBS_MAX, SKIPPED_ROWS_MAX};
 use onceover_explain::query::plan_store::Subject;
 use onceover_explain::rows::job::add_to_counts;
 use onceover_explain::text::plan::{joined, notes};
@@ -24,7 +23,6 @@ pub(super) struct JobsPlan {
     gone: Vec<String>,
     has_more: bool,
     missing: Option<String>,
-    kept: Kept,
 }
 
 pub fn job_gone(label: &str) -> ActionResult {
@@ -52,12 +50,7 @@ pub async fn preview(source: &dyn RowSource, action: Action, selection: JobSelec
     Ok(JobsPreview {
         possible: targets.len() as u64,
         keys: source.count_owners(targets).await?,
-        note: joined(
-            more.into_iter()
-                .chain(planned.kept.note())
-                .chain(jobs::notes(&planned.plan))
-                .chain(planned.missing.clone()),
-        ),
+        note: joined(more.into_iter().chain(jobs::notes(&planned.plan)).chain(planned.missing.clone())),
         plan: source.plans().jobs.insert(Subject::Jobs(action, selection), total, planned),
         ..preview
     })
@@ -120,14 +113,11 @@ async fn run(
         // The plan remains available until changes are allowed.
         source.backend().check_write(Capability::ChangeJobs)?;
     }
-    let JobsPlan { plan, gone, has_more, missing, kept } =
+    let JobsPlan { plan, gone, has_more, missing } =
         match source.plans().jobs.take(plan_id, &Subject::Jobs(action, selection.clone()))? {
             Some(plan) => plan,
             None => plan(source, change, &selection, find(source, selection.clone(), false).await?).await?,
         };
-    if !kept.is_unchanged(source.backend()).await? {
-        return Ok((refused(RefusalCode::Changed, KEPT_JOB_CHANGED.to_owned()), Report::empty()));
-    }
     let unseen_consequences = joined(notes(&plan.targets, &[], |job| job.id.clone())).filter(|_| plan_id.is_none());
     let report = require_write_access(jobs::apply(source.backend(), plan, |_| true, |_, _| {}).await)?;
     source.refresh(Applied::Jobs(&report.applied)).await;
@@ -160,20 +150,7 @@ async fn find(source: &dyn RowSource, selection: JobSelection, is_fresh: bool) -
         JobSelection::Matching { queue, state, filter, exactly } => {
             source.search_jobs(JobsQuery { queue, state, filter, exactly, ..JobsQuery::default() }).await
         }
-        JobSelection::Copies { queue, name } => find_copies(source, &queue, &name).await,
     }
-}
-
-async fn find_copies(source: &dyn RowSource, queue: &str, name: &str) -> Result<FoundJobs, ApiError> {
-    let Some(queue) = source.find_queue(queue).await? else { return Ok(FoundJobs::default()) };
-    let mut found = copies::find_named(source.backend(), &queue.name.to_string(), name).await?;
-    let missing = found.partial.take();
-    let has_more = found.sets.iter().map(|set| set.jobs.len() - 1).sum::<usize>() > BULK_JOBS_MAX;
-    let (jobs, kept) = found.into_removal(BULK_JOBS_MAX);
-    let first = jobs.iter().take(SAMPLE_ROWS).map(|job| source.job_id(&job.queue, &job.id)).collect();
-    // A busy worker may have finished one of them already.
-    let sample = source.find_jobs(first, false).await.map(|found| found.sample).unwrap_or_default();
-    Ok(FoundJobs { jobs, sample, gone: Vec::new(), has_more, missing, kept })
 }
 
 async fn plan(
@@ -182,12 +159,9 @@ async fn plan(
     selection: &JobSelection,
     found: FoundJobs,
 ) -> Result<JobsPlan, ApiError> {
-    if matches!(selection, JobSelection::Copies { .. }) && change != JobChange::Remove {
-        return Err(bad_request("jobs: copies can only be removed"));
-    }
     let plan =
         jobs::plan(source.backend(), found.jobs, change, selection_kind(selection), completed_jobs(selection)).await?;
-    Ok(JobsPlan { plan, gone: found.gone, has_more: found.has_more, missing: found.missing, kept: found.kept })
+    Ok(JobsPlan { plan, gone: found.gone, has_more: found.has_more, missing: found.missing })
 }
 
 /// A retry includes completed jobs only if they were selected individually or by their state.
@@ -196,6 +170,6 @@ fn completed_jobs(selection: &JobSelection) -> CompletedJobs {
         JobSelection::Ids { .. } | JobSelection::Matching { state: Some(JobState::Completed), .. } => {
             CompletedJobs::Retry
         }
-        JobSelection::Matching { .. } | JobSelection::Copies { .. } => CompletedJobs::Skip,
+        JobSelection::Matching { .. } => CompletedJobs::Skip,
     }
 }

@@ -1,7 +1,6 @@
 //! What the UI's previews and changes need to know about the rows that it displays.
 
 use crate::Report;
-use crate::patterns::copies::Kept;
 use crate::ui::jobs::JobsPlan;
 use crate::ui::queues::CleanPlan;
 use onceover_backend::{
@@ -38,8 +37,6 @@ pub struct FoundJobs {
     pub has_more: bool,
     /// Explains why other jobs may match too.
     pub missing: Option<String>,
-    /// The jobs that must still be queued, because these are their copies.
-    pub kept: Kept,
 }
 
 /// The keys that match a filter.

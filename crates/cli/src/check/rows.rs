@@ -133,7 +133,9 @@ pub fn of_finding(queue: &QueueName, finding: Finding, server: &[String]) -> Row
     let name = queue.to_string();
     let flags = [("queue", name.as_str())];
     let command = match finding.evidence {
-        Evidence::QueuedCopies { .. } => shell::flags_only("remove", server, &[flags[0], ("copies", &finding.pattern)]),
+        Evidence::QueuedCopies { .. } => {
+            shell::flags_only("jobs", server, &[flags[0], ("filter", &finding.copies_filter())])
+        }
         Evidence::UnknownOption { .. } => None,
         Evidence::LostChange => shell::flags_only("adds", server, &[flags[0], ("filter", "late:true")]),
         Evidence::MissingValue { has_adds, .. } => shell::flags_only(

@@ -42,7 +42,7 @@ pub fn change_message(change: JobChange, jobs: u64) -> String {
 pub fn selection_kind(jobs: &JobSelection) -> onceover_backend::Selection {
     match jobs {
         JobSelection::Ids { .. } => onceover_backend::Selection::Named,
-        JobSelection::Matching { .. } | JobSelection::Copies { .. } => onceover_backend::Selection::Matching,
+        JobSelection::Matching { .. } => onceover_backend::Selection::Matching,
     }
 }
 

@@ -107,6 +107,15 @@ impl Finding {
         format!("\"{}\"", self.example.replace('\\', "\\\\").replace('"', "\\\""))
     }
 
+    /// Returns a filter for the queued jobs that have the name of these copies.
+    pub fn copies_filter(&self) -> String {
+        let states = "state:waiting,prioritized,delayed";
+        if ["", "*", "__default__"].contains(&self.pattern.as_str()) {
+            return states.to_owned();
+        }
+        format!("{states} name:=\"{}\"", self.pattern.replace('\\', "\\\\").replace('"', "\\\""))
+    }
+
     /// Formats the count with a noun, to start a sentence.
     fn counted(&self, noun: &str) -> String {
         format!("{}{}", if self.is_minimum { "At least " } else { "" }, plural(self.count, noun))
@@ -187,7 +196,7 @@ impl Finding {
                     System::Bull => "the same `jobId`, with `removeOnComplete` and `removeOnFail`",
                     System::BullMq | System::Bunqueue | System::Onceover => "the same key: `deduplication: { id }`",
                 };
-                format!("If one job is enough, give these adds {option}. Do not put a time or a random part in a key or `jobId`.")
+                format!("If one job is enough, give these adds {option}. If each job must run, nothing is wrong.")
             }
             Evidence::UnknownOption { sentence } => sentence.clone(),
         }

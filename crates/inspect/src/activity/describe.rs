@@ -85,7 +85,6 @@ fn bulk_jobs(action: Action, jobs: &JobSelection, is_remote: bool) -> Option<Cha
                 _ => Change::many(verb, "job").in_queue(queue.as_deref()),
             }
         }
-        JobSelection::Copies { queue, .. } => Change::many(verb, "duplicate job").in_queue(queue.as_str()),
         // The filter is left out, because it can quote a payload.
         JobSelection::Matching { queue, state, .. } => {
             let item = state.map_or_else(|| "job".to_owned(), |state| format!("{} job", state_word(state_name(state))));

@@ -231,7 +231,7 @@ impl Problem {
         let is_one = self.count == 1;
         let (action, label) = match self.kind {
             AlertKind::NoWorker | AlertKind::StuckQueue => (AlertFixAction::ViewQueue, "View queue"),
-            AlertKind::QueuedCopies => (AlertFixAction::KeepOneCopy, "Keep one copy…"),
+            AlertKind::QueuedCopies => (AlertFixAction::ViewQueue, "View jobs"),
             AlertKind::MissingValue | AlertKind::LostChange | AlertKind::UnknownOption => {
                 (AlertFixAction::ViewAdds, "View adds")
             }
@@ -260,7 +260,7 @@ impl Problem {
 /// Turns the alert about all findings of one kind into the row of one finding.
 pub(super) fn finding_alert(finding: &Finding, alert: ActiveAlert) -> ActiveAlert {
     let fix = match finding.evidence {
-        Evidence::QueuedCopies { .. } => AlertFix { key: Some(finding.pattern.clone()), ..alert.fix },
+        Evidence::QueuedCopies { .. } => AlertFix { filter: Some(finding.copies_filter()), key: None, ..alert.fix },
         Evidence::CompletedId { .. } => AlertFix { key: Some(finding.example.clone()), ..alert.fix },
         Evidence::LostChange => AlertFix { filter: Some("late:true".to_owned()), ..alert.fix },
         Evidence::UnknownOption { .. } => alert.fix,

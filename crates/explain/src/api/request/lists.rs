@@ -172,11 +172,6 @@ pub enum JobSelection {
         filter: String,
         exactly: Option<ExactMatch>,
     },
-    /// The queued copies of the jobs with this name, or with `*` of any job, except one of each.
-    Copies {
-        queue: String,
-        name: String,
-    },
 }
 
 /// A key as the user saw it. An action is refused if the owner or generation has changed since.

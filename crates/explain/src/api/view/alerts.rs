@@ -144,7 +144,7 @@ pub struct AlertFix {
     pub label: String,
     /// Selects the affected rows on the Keys or Adds screen.
     pub filter: Option<String>,
-    /// The affected key or job ID, if there is only one. For copies, the name of their jobs.
+    /// The affected key or job ID, if there is only one.
     pub key: Option<String>,
 }
 
@@ -160,7 +160,6 @@ pub enum AlertFixAction {
     ViewSchedules,
     ViewAdds,
     ReleaseKeys,
-    KeepOneCopy,
 }
 
 /// An entry in the alert log.
