@@ -135,7 +135,7 @@ def test_removal_by_field_keeps_other_jobs(t):
 
 @on(MAIN)
 def test_preview_shows_an_accidental_match(t):
-    for _ in range(7):
+    for _ in range(22):
         t.server.add(t.queue, data={"tenant": 4})
     t.server.add(t.queue, data={"tenant": 8}, jobId="job-4", delay=HOUR)
     prompt = Prompt(*t.command("remove", "--all", "--find", "tenant 4")[1:])

@@ -243,8 +243,12 @@ impl Backend for Guarded {
         self.read(self.backend.load_job(queue, id, fields)).await
     }
 
-    async fn related_job(&self, name: &str) -> Result<Option<JobDetail>> {
-        self.read(self.backend.related_job(name)).await
+    async fn flow_nodes(&self, names: &[String], links_max: usize) -> Result<Vec<crate::FlowNode>> {
+        self.read(self.backend.flow_nodes(names, links_max)).await
+    }
+
+    async fn dependents(&self, names: &[String]) -> Result<Vec<Vec<String>>> {
+        self.read(self.backend.dependents(names)).await
     }
 
     async fn counts_per_minute(&self, queue: &str, since: i64) -> Result<Option<Vec<MinuteCount>>> {

@@ -77,10 +77,6 @@ impl Backend for Careless {
     async fn job(&self, _: &str, _: &str) -> Result<Option<JobDetail>> {
         Ok(None)
     }
-
-    async fn related_job(&self, _: &str) -> Result<Option<JobDetail>> {
-        pending().await
-    }
 }
 
 #[async_trait]

@@ -211,7 +211,7 @@ pub struct JobDetail {
     pub logs: Vec<Content>,
     /// The number of log lines on the server.
     pub logs_total: u64,
-    /// The parent's name for [`Backend::related_job`](crate::Backend::related_job).
+    /// The parent's [`Job::link_name`].
     pub parent: Option<String>,
     /// The names of the children, in the same form as `parent`.
     pub children: Vec<String>,

@@ -205,10 +205,6 @@ impl Backend for Labeled {
         Ok(self.inner.load_job(&qualified(queue), id, fields).await?.labeled(self.system))
     }
 
-    async fn related_job(&self, name: &str) -> Result<Option<JobDetail>> {
-        Ok(self.inner.related_job(name).await?.labeled(self.system))
-    }
-
     fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
         self.list(self.inner.adds(queue.map(qualified).as_deref(), mode))
     }

@@ -33,6 +33,7 @@ mod change;
 mod consequence;
 mod content;
 mod error;
+mod flow_reader;
 mod flows;
 mod guarded;
 mod identity;
@@ -71,6 +72,7 @@ pub use change::{AddTarget, CleanBatch, Cleaned, Cleanup, NewJob, Outcome, Repla
 pub use consequence::{Candidate, Consequence, Selection, Target, Targets};
 pub use content::{Content, decode_escapes, format_bytes};
 pub use error::{Error, ErrorKind, Result, explain_rejection};
+pub use flow_reader::{Flow, FlowLink, FlowMember, FlowNode, LinkKind};
 pub use flows::{FLOW_JOBS_MAX, RemoveFlow, ReplayFlow};
 pub use guarded::{Guarded, WriteAccess};
 pub use identity::IdentityCheck;
@@ -246,8 +248,15 @@ pub trait Backend: Send + Sync {
         self.job(queue, id).await
     }
 
-    /// Reads a job that [`JobDetail::parent`] or [`JobDetail::children`] names. Its data, result and logs may be left out.
-    async fn related_job(&self, name: &str) -> Result<Option<JobDetail>>;
+    /// Reads the jobs with these [link names](Job::link_name), in any order, for [`Flow::read`]. Links beyond `links_max` may be left out.
+    async fn flow_nodes(&self, _names: &[String], _links_max: usize) -> Result<Vec<FlowNode>> {
+        Err(Error::new(ErrorKind::Forbidden, "This connection cannot read flows."))
+    }
+
+    /// Returns the jobs that wait for each of these, on a server where those need not be its parent.
+    async fn dependents(&self, names: &[String]) -> Result<Vec<Vec<String>>> {
+        Ok(vec![Vec::new(); names.len()])
+    }
 
     /// Returns how many jobs finished in each minute after `since`, or `None` if the server does not count them.
     async fn counts_per_minute(&self, _queue: &str, _since: i64) -> Result<Option<Vec<MinuteCount>>> {

@@ -63,13 +63,7 @@ pub trait Writer: Backend {
         Err(self.capabilities().unsupported(Capability::Replay))
     }
 
-    /// Lists all jobs of the flow that a job belongs to, parents first. Fails if there are more than [`FLOW_JOBS_MAX`](crate::FLOW_JOBS_MAX).
-    /// Changes nothing.
-    async fn flow_jobs(&self, _job: &Job) -> Result<Vec<Job>> {
-        Err(self.capabilities().unsupported(Capability::RemoveFlow))
-    }
-
-    /// Removes the jobs from [`Writer::flow_jobs`] with their keys, unless one of them has changed or the flow has gained a job.
+    /// Removes a flow's jobs with their keys, unless one of them has changed or the flow has gained a job.
     async fn remove_flow(&self, _jobs: &[Job]) -> Result<Outcome> {
         Err(self.capabilities().unsupported(Capability::RemoveFlow))
     }

@@ -7,9 +7,10 @@ use crate::atomic;
 use crate::children::parse_scan;
 use crate::connection::Connection;
 use crate::error;
+use crate::job_key::{self, JobKey};
 use crate::keyspace::Keyspace;
 use crate::owners::BATCH_SIZE;
-use crate::value::{is_present, list, number};
+use crate::value::{is_present, list, number, text};
 use onceover_backend::{Blocker, Error, ErrorKind, JobState, Key, Owner};
 use redis::{Pipeline, Value};
 use std::collections::VecDeque;
@@ -33,6 +34,17 @@ struct Step {
     /// The queues and IDs of the owner and its descendants, down to the parent of these children.
     path: Vec<(Keyspace, String)>,
     cursor: String,
+}
+
+impl Step {
+    fn parent_key(&self) -> String {
+        self.path.last().map(|(keyspace, id)| keyspace.key(id)).unwrap_or_default()
+    }
+
+    /// Takes a child's `parentKey`. A job that names another parent or none has only reused the ID, and will not notify this one.
+    fn is_confirmed_by(&self, parent_key: &Value) -> bool {
+        text(parent_key) == Some(self.parent_key())
+    }
 }
 
 struct Search<'a> {
@@ -122,22 +134,31 @@ impl<'a> Search<'a> {
     async fn check_children(&mut self, steps: &[Step], children: &[(usize, String)]) -> Result<(), Error> {
         let mut commands = Pipeline::new();
         for (_, child) in children {
-            commands.cmd("HMGET").arg(child).arg(&["timestamp", "finishedOn"]);
+            commands.cmd("HMGET").arg(child).arg(&["parentKey", "finishedOn"]);
             commands.cmd("EXISTS").arg(format!("{child}:dependencies"));
         }
         let responses = self.conn.try_query(&commands).await?;
         let mut suspects = VecDeque::new();
+        let mut parents = Vec::new();
         for ((index, child), responses) in children.iter().zip(responses.chunks(2)) {
             let step = &steps[*index];
             match list(&responses[0]) {
-                [added, finished] if !is_present(added) || is_present(finished) => suspects.push_back((step, child)),
-                [_, _] if number(&responses[1]) == Some(1) && !step.path.contains(&split(child)) => {
-                    let path = step.path.iter().cloned().chain([split(child)]).collect();
-                    self.steps.push_back(Step { root: step.root, path, cursor: "0".to_owned() });
+                [parent, finished] if !step.is_confirmed_by(parent) || is_present(finished) => {
+                    suspects.push_back((step, child))
                 }
+                [_, _] if number(&responses[1]) == Some(1) => parents.push((step, child)),
                 [_, _] => {}
                 // The child is in a queue that this user may not read, or on another node.
                 _ => self.owners[step.root].0.has_unchecked_dependencies = true,
+            }
+        }
+        for ((step, _), JobKey { keyspace, id, is_certain }) in parents.iter().zip(resolve(self.conn, &parents).await?)
+        {
+            self.owners[step.root].0.has_unchecked_dependencies |= !is_certain;
+            let job = (keyspace, id);
+            if !step.path.contains(&job) {
+                let path = step.path.iter().cloned().chain([job]).collect();
+                self.steps.push_back(Step { root: step.root, path, cursor: "0".to_owned() });
             }
         }
         while !suspects.is_empty() {
@@ -152,12 +173,11 @@ impl<'a> Search<'a> {
     /// every job on the way to it is waiting for children.
     async fn confirm(&mut self, suspects: &[(&Step, &String)]) -> Result<(), Error> {
         let (mut commands, mut ends) = (Pipeline::new(), Vec::new());
-        for (step, child) in suspects {
-            let (keyspace, id) = split(child);
+        let keys = resolve(self.conn, suspects).await?;
+        for ((step, child), JobKey { keyspace, id, .. }) in suspects.iter().zip(&keys) {
             commands.cmd("MULTI");
             push_scan(&mut commands, step);
-            commands.cmd("EXISTS").arg(child);
-            commands.cmd("HMGET").arg(child).arg("finishedOn");
+            commands.cmd("HMGET").arg(child).arg(&["parentKey", "finishedOn"]);
             commands.cmd("ZSCORE").arg(keyspace.key("failed")).arg(id);
             for (keyspace, id) in &step.path {
                 commands.cmd("ZSCORE").arg(keyspace.key("waiting-children")).arg(id);
@@ -169,12 +189,13 @@ impl<'a> Search<'a> {
             Err(error) if !matches!(error.kind, ErrorKind::Unreachable | ErrorKind::Unauthenticated) => Vec::new(),
             responses => responses?,
         };
-        for ((step, child), end) in suspects.iter().zip(ends) {
+        for (((step, child), key), end) in suspects.iter().zip(keys).zip(ends) {
             let owner = &mut self.owners[step.root].0;
+            owner.has_unchecked_dependencies |= !key.is_certain;
             match responses.get(end) {
                 Some(response) => {
                     owner.blocked_by =
-                        owner.blocked_by.take().or_else(|| parse_blocker(step, child, response).map(Box::new))
+                        owner.blocked_by.take().or_else(|| parse_blocker(step, child, key, response).map(Box::new))
                 }
                 None => owner.has_unchecked_dependencies = true,
             }
@@ -183,15 +204,15 @@ impl<'a> Search<'a> {
     }
 }
 
-fn parse_blocker(step: &Step, child: &str, response: &Value) -> Option<Blocker> {
-    let [children, exists, finished, failed, ancestors @ ..] = list(response) else { return None };
-    let state = match number(exists) {
-        Some(0) => JobState::Gone,
-        _ if is_present(failed) && list(finished).iter().any(is_present) => JobState::Failed,
+fn parse_blocker(step: &Step, child: &str, key: JobKey, response: &Value) -> Option<Blocker> {
+    let [children, fields, failed, ancestors @ ..] = list(response) else { return None };
+    let state = match list(fields) {
+        [parent, _] if !step.is_confirmed_by(parent) => JobState::Gone,
+        [_, finished] if is_present(failed) && is_present(finished) => JobState::Failed,
         _ => return None,
     };
     let is_awaited = ancestors.iter().all(is_present) && parse_scan(children, 1).0.iter().any(|member| member == child);
-    let (keyspace, id) = split(child);
+    let JobKey { keyspace, id, .. } = key;
     is_awaited.then(|| Blocker {
         queue: keyspace.queue(),
         id,
@@ -201,12 +222,11 @@ fn parse_blocker(step: &Step, child: &str, response: &Value) -> Option<Blocker> 
 }
 
 fn push_scan(commands: &mut Pipeline, step: &Step) {
-    let set = step.path.last().map(|(keyspace, id)| keyspace.key(&format!("{id}:dependencies"))).unwrap_or_default();
+    let set = format!("{}:dependencies", step.parent_key());
     commands.cmd("SSCAN").arg(set).arg(&step.cursor).arg("COUNT").arg(SCAN_COUNT);
 }
 
-/// Splits a job's Redis key into its queue and ID, as BullMQ does.
-fn split(job: &str) -> (Keyspace, String) {
-    let (base, id) = job.rsplit_once(':').unwrap_or_default();
-    (Keyspace::new(base), id.to_owned())
+async fn resolve(conn: &Connection, children: &[(&Step, &String)]) -> Result<Vec<JobKey>, Error> {
+    let hashes: Vec<String> = children.iter().map(|(_, child)| String::clone(child)).collect();
+    job_key::resolve(conn, &hashes).await
 }

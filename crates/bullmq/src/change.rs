@@ -89,6 +89,7 @@ pub fn outcome(response: &Value) -> Outcome {
         Some("no-priorities") => Outcome::Refused(
             "A job with a priority needs BullMQ 4 or later. BullMQ 3 or Bull uses this queue, and would never find the job.".to_owned(),
         ),
+        Some("not-a-job") => Outcome::Refused("The Redis key with this ID holds other data, not a job.".to_owned()),
         Some("too-deep") => {
             Outcome::Refused("The job is too deep in a long list. Searching for it would block Redis.".to_owned())
         }

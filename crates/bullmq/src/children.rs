@@ -4,10 +4,11 @@
 use crate::connection::Connection;
 use crate::error;
 use crate::keyspace::Keyspace;
+use crate::owners::BATCH_SIZE;
 use crate::value::{list, number, size, text};
-use onceover_backend::Error;
 use onceover_backend::budget::ROUND_TRIP_BYTES;
-use redis::{Pipeline, Value};
+use onceover_backend::{Error, FlowLink, LinkKind};
+use redis::{Pipeline, Value, cmd};
 
 /// The `COUNT` of one scan.
 const SCAN_COUNT: usize = 20;
@@ -16,25 +17,46 @@ const NAMES_MAX: i64 = 1_000;
 
 /// Returns some of the jobs that a job waits or waited for, and whether there are more. A user without permission gets none.
 pub async fn read(conn: &Connection, keyspace: &Keyspace, id: &str) -> Result<(Vec<String>, bool), Error> {
-    let key = |kind: &str| keyspace.key(&format!("{id}:{kind}"));
+    let (links, has_more) = read_links(conn, &keyspace.key(id), SCAN_COUNT).await?;
+    Ok((links.into_iter().map(|link| link.name).collect(), has_more))
+}
+
+/// Works like [`read`], for the job with this Redis key. Each scan stops after about `limit` children.
+pub async fn read_links(conn: &Connection, hash: &str, limit: usize) -> Result<(Vec<FlowLink>, bool), Error> {
+    let key = |kind: &str| format!("{hash}:{kind}");
+    // `unsuccessful` has the children that caused the parent to fail.
+    let scans = [("SSCAN", "dependencies", 1), ("ZSCAN", "unsuccessful", 2)];
     let mut commands = Pipeline::new();
-    commands.cmd("SSCAN").arg(key("dependencies")).arg(0).arg("COUNT").arg(SCAN_COUNT);
-    // Children that caused the parent to fail.
-    commands.cmd("ZSCAN").arg(key("unsuccessful")).arg(0).arg("COUNT").arg(SCAN_COUNT);
+    for (command, kind, _) in scans {
+        commands.cmd(command).arg(key(kind)).arg(0).arg("COUNT").arg(SCAN_COUNT);
+    }
     commands.cmd("EXISTS").arg(key("processed"));
     commands.cmd("EXISTS").arg(key("failed"));
     let responses = conn.try_query(&commands).await?;
-    let [pending, unsuccessful, exist @ ..] = &responses[..] else { return Ok((Vec::new(), false)) };
-    let (mut children, cursor) = parse_scan(pending, 1);
-    let mut has_more = cursor.is_some();
-    for (kind, _) in ["processed", "failed"].into_iter().zip(exist).filter(|(_, exists)| number(exists) == Some(1)) {
-        let (finished, more) = hash_fields(conn, &key(kind)).await?;
-        children.extend(finished);
-        has_more |= more;
+    let link = |name, is_pending| FlowLink { name, kind: LinkKind::Child, is_pending: Some(is_pending) };
+    let mut links = Vec::new();
+    let mut has_more = false;
+    for ((command, kind, step), response) in scans.into_iter().zip(&responses) {
+        let (mut names, mut cursor) = parse_scan(response, step);
+        while names.len() < limit
+            && let Some(from) = &cursor
+        {
+            let response = conn.query_one(cmd(command).arg(key(kind)).arg(from).arg("COUNT").arg(BATCH_SIZE)).await?;
+            let (found, next) = parse_scan(&response, step);
+            names.extend(found);
+            cursor = next;
+        }
+        has_more |= cursor.is_some();
+        links.extend(names.into_iter().map(|name| link(name, kind == "dependencies")));
     }
-    let (unsuccessful, cursor) = parse_scan(unsuccessful, 2);
-    children.extend(unsuccessful);
-    Ok((children, has_more || cursor.is_some()))
+    for (kind, exists) in ["processed", "failed"].into_iter().zip(responses.iter().skip(scans.len())) {
+        if number(exists) == Some(1) {
+            let (names, more) = hash_fields(conn, &key(kind)).await?;
+            links.extend(names.into_iter().map(|name| link(name, false)));
+            has_more |= more;
+        }
+    }
+    Ok((links, has_more))
 }
 
 /// Returns field names of a hash whose values can be large, and whether there are more.

@@ -147,6 +147,10 @@ impl Connection {
         Arc::ptr_eq(&self.socket, &other.socket)
     }
 
+    pub fn is_in_cluster(&self) -> bool {
+        self.topology.upgrade().is_some_and(|topology| topology.is_cluster())
+    }
+
     /// Runs `work` with exclusive access to the socket. Does not follow a cluster's redirects.
     pub async fn with_raw<T: Send + 'static>(
         &self,

@@ -8,7 +8,7 @@ use crate::keyspace::Keyspace;
 use crate::servers::Servers;
 use crate::snapshot::may_be_other_hash;
 use crate::value::{is_present, list, text};
-use crate::{atomic, children, flavor, locks, logs, owners, queues, state};
+use crate::{atomic, children, flavor, job_hash, locks, logs, owners, queues, state};
 use onceover_backend::{Content, Error, JobDetail, JobField, JobState};
 use redis::{Pipeline, Value};
 
@@ -25,21 +25,12 @@ const LOADABLE: [(JobField, &str, &str); 6] = [
     (JobField::Errors, "stacktrace", "the job's stack traces"),
 ];
 
-/// How much of a job to read.
-#[derive(Clone, Copy)]
-pub enum Scope<'a> {
-    /// What a flow tree shows: no payload, result, progress, stack traces or log.
-    Relative,
-    /// All fields. Large values are loaded only for the listed ones.
-    Full(&'a [JobField]),
-}
-
 /// Resolves a queue name and reads one of its jobs.
-pub async fn find(servers: &Servers, queue: &str, id: &str, scope: Scope<'_>) -> Result<Option<JobDetail>, Error> {
+pub async fn find(servers: &Servers, queue: &str, id: &str, load: &[JobField]) -> Result<Option<JobDetail>, Error> {
     let (conn, keyspace) = queues::resolve(servers, queue).await?;
-    match (read(&conn, &keyspace, id, scope).await?, scope) {
-        (None, Scope::Full(_)) => read_gone(&conn, &keyspace, id).await,
-        (found, _) => Ok(found),
+    match read(&conn, &keyspace, id, load).await? {
+        None => read_gone(&conn, &keyspace, id).await,
+        found => Ok(found),
     }
 }
 
@@ -76,12 +67,12 @@ async fn read_gone(conn: &Connection, keyspace: &Keyspace, id: &str) -> Result<O
     }))
 }
 
-/// Reads a job; `None` if it does not exist.
+/// Reads a job; `None` if it does not exist. Large values are loaded only for the fields in `load`.
 pub async fn read(
     conn: &Connection,
     keyspace: &Keyspace,
     id: &str,
-    scope: Scope<'_>,
+    load: &[JobField],
 ) -> Result<Option<JobDetail>, Error> {
     let mut commands = Pipeline::new();
     commands.cmd("MULTI");
@@ -95,7 +86,7 @@ pub async fn read(
         return Ok(None);
     }
     let status = state::parse(status);
-    let mut record = read_hash(conn, &keyspace.key(id), scope).await?;
+    let mut record = read_hash(conn, &keyspace.key(id), load).await?;
     if may_be_other_hash(id) && record.get("timestamp").is_none() {
         return Ok(None);
     }
@@ -106,12 +97,11 @@ pub async fn read(
             None => return Ok(None),
         },
     };
-    let (logs, logs_total) = match scope {
-        Scope::Relative => (Vec::new(), 0),
-        Scope::Full(load) => {
-            logs::read(conn, &keyspace.logs_key(id), &record.version(), load.contains(&JobField::Logs)).await?
-        }
-    };
+    if !job_hash::is_job(conn, &keyspace.key(id), &record, state).await? {
+        return Ok(None);
+    }
+    let (logs, logs_total) =
+        logs::read(conn, &keyspace.logs_key(id), &record.version(), load.contains(&JobField::Logs)).await?;
     let (children, has_more_children) = children::read(conn, keyspace, id).await?;
     let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
     let mut job = flavor::of(conn, keyspace).await?.complete_job(row(keyspace, id, state, status.runs_at, &mut record));
@@ -137,13 +127,9 @@ pub async fn read(
     }))
 }
 
-async fn read_hash(conn: &Connection, hash: &str, scope: Scope<'_>) -> Result<Record, Error> {
+async fn read_hash(conn: &Connection, hash: &str, load: &[JobField]) -> Result<Record, Error> {
     let all = ["name", "deid", "pb", "opts", "failedReason", "data", "progress", "returnvalue", "stacktrace"];
-    let (values, sizes, load) = match scope {
-        Scope::Relative => (&["name", "deid", "opts", "failedReason"][..], &["data"][..], &[][..]),
-        Scope::Full(load) => (&all[..], &[][..], load),
-    };
-    let selection = Selection { short: &SHORT_FIELDS, values, sizes, allow_stale: false, value_max: None };
+    let selection = Selection { short: &SHORT_FIELDS, values: &all, ..Selection::default() };
     let mut record = fields::read(conn, &[hash.to_owned()], selection).await?.pop().unwrap_or_default();
     for (field, name, what) in LOADABLE {
         if load.contains(&field) {

@@ -5,7 +5,7 @@ use crate::connection::Connection;
 use crate::error;
 use crate::keyspace::Keyspace;
 use crate::owners::BATCH_SIZE;
-use crate::value::{list, text};
+use crate::value::{is_present, list, text};
 use onceover_backend::budget::batches;
 use onceover_backend::{BoxFuture, Error, ErrorKind, Job, JobState};
 use redis::{Pipeline, Value};
@@ -78,7 +78,7 @@ pub fn keyspace(conn: &Connection, base: &str) -> Keyspace {
     conn.cache().names_with_colon.get(&keyspace).cloned().unwrap_or(keyspace)
 }
 
-/// Detects the flavor for an add, which can create the queue. Fails if the queue's counter exists but its library is unknown.
+/// Detects the flavor for an add, which can create the queue. Fails if one of the queue's keys exists but its owner is unknown.
 pub async fn for_add(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, Error> {
     if let Some(flavor) = detect(conn, &[keyspace.base()]).await?.pop().and_then(Detection::flavor) {
         return Ok(flavor);
@@ -86,12 +86,18 @@ pub async fn for_add(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, E
     if bull::has_workers(conn, keyspace).await? {
         return Ok(Flavor::Bull);
     }
-    if conn.check(conn.command(&["EXISTS", &keyspace.key("id")]).await?)? == Value::Int(0) {
-        return Ok(Flavor::BullMq);
+    let keys = ["id", "meta", "events", "wait", "active", "delayed", "prioritized"].map(|name| keyspace.key(name));
+    let mut commands = Pipeline::new();
+    // Under the default prefix, only the counter can have another owner, which is Bull.
+    for key in &keys[..if keyspace.queue().has_default_prefix() { 1 } else { keys.len() }] {
+        commands.cmd("EXISTS").arg(key);
     }
+    let Some(taken) = conn.query(&commands).await?.iter().position(|exists| *exists != Value::Int(0)) else {
+        return Ok(Flavor::BullMq);
+    };
     let message = format!(
         "`{}` exists, but nothing shows whether it belongs to Bull, BullMQ or another application. Add a job from your program first.",
-        keyspace.key("id")
+        keys[taken]
     );
     Err(Error::new(ErrorKind::InvalidInput, message))
 }
@@ -114,11 +120,13 @@ pub fn detect<'a>(conn: &'a Connection, bases: &'a [&'a str]) -> BoxFuture<'a, R
             let responses = probe(conn, &commands).await?;
             let (mut flavors, mut candidates, mut with_colon) = (Vec::new(), Vec::new(), Vec::new());
             for (index, (keyspace, responses)) in keyspaces.iter().zip(responses.chunks(2)).enumerate() {
-                let has_settings = list(&responses[0]).iter().any(|value| *value != Value::Nil);
-                let has_events = text(&responses[1]).as_deref() == Some("stream");
+                let version = list(&responses[0]).get(1).and_then(text);
+                let has_settings =
+                    list(&responses[0]).first().is_some_and(is_present) || version.as_deref().is_some_and(names_bullmq);
+                let has_stream = text(&responses[1]).as_deref() == Some("stream");
+                let has_events = has_stream && (has_settings || is_queue_without_settings(conn, keyspace).await?);
                 flavors.push((has_settings || has_events).then_some(Flavor::BullMq));
                 // The versions of BullMQ 5 and later that record their number also reject a colon in a name.
-                let version = list(&responses[0]).get(1).and_then(text);
                 if version.is_none_or(|version| version.starts_with("bullmq:4.")) {
                     with_colon.extend(keyspace.with_colon_in_name().map(|keyspace| (index, keyspace)));
                 }
@@ -152,6 +160,32 @@ pub fn detect<'a>(conn: &'a Connection, bases: &'a [&'a str]) -> BoxFuture<'a, R
         }
         Ok(found)
     })
+}
+
+/// Recognizes a `version` field such as `bullmq:5.81.6` or `bullmq-pro:7.30.0`.
+fn names_bullmq(version: &str) -> bool {
+    version.split_once(':').is_some_and(|(library, _)| library.contains("bullmq"))
+}
+
+/// Decides about a base whose only sign is a stream named `events`, which any application can have.
+async fn is_queue_without_settings(conn: &Connection, keyspace: &Keyspace) -> Result<bool, Error> {
+    if matches!(keyspace.queue().prefix.as_deref(), Some("bull" | "{bull}")) {
+        return Ok(true);
+    }
+    let mut commands = Pipeline::new();
+    for name in ["wait", "paused", "active"] {
+        commands.cmd("LRANGE").arg(keyspace.key(name)).arg(0).arg(0);
+    }
+    for name in ["prioritized", "delayed", "waiting-children", "failed", "completed"] {
+        commands.cmd("ZRANGE").arg(keyspace.key(name)).arg(0).arg(0);
+    }
+    let mut checks = Pipeline::new();
+    for id in probe(conn, &commands).await?.iter().flat_map(list).filter_map(text) {
+        for field in ["timestamp", "name", "opts"] {
+            checks.cmd("HEXISTS").arg(keyspace.key(&id)).arg(field);
+        }
+    }
+    Ok(probe(conn, &checks).await?.chunks(3).any(|fields| fields.iter().all(|exists| *exists == Value::Int(1))))
 }
 
 /// Reads keys that may belong to another application. A key of the wrong type, or one that this user may not read, gives

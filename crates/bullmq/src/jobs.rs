@@ -2,7 +2,7 @@
 
 use crate::connection::Connection;
 use crate::counts::is_marker;
-use crate::detail::{self, Scope};
+use crate::detail;
 use crate::discovery::Discovery;
 use crate::fields::{self, Record, Selection};
 use crate::flavor::{self, Flavor};
@@ -104,8 +104,7 @@ impl Jobs {
             && !onceover_backend::System::Bull.is_reserved_job_id(id)
             && flavor::of(conn, keyspace).await? == Flavor::Bull;
         let is_id = is_plain || is_bull_id || id.starts_with("repeat:");
-        let found =
-            if is_id { detail::read(conn, keyspace, id, Scope::Full(&[])).await?.map(|found| found.job) } else { None };
+        let found = if is_id { detail::read(conn, keyspace, id, &[]).await?.map(|found| found.job) } else { None };
         self.position = Some((0, 0));
         let found = found.filter(|job| self.query.includes_state(job.state));
         self.reported.extend(found.as_ref().map(|job| job.id.clone()));

@@ -32,11 +32,14 @@ mod event_scan;
 mod events;
 mod fields;
 mod flavor;
+mod flow_nodes;
 mod flow_removal;
 mod flow_replay;
 mod forbidden;
 mod identify;
 mod job_end;
+mod job_hash;
+mod job_key;
 mod jobs;
 mod key_changes;
 mod key_scan;
@@ -93,7 +96,6 @@ mod workers;
 pub use address::{Endpoint, Login, Settings};
 
 use crate::connection::Connection;
-use crate::detail::Scope;
 use crate::discovery::Discovery;
 use crate::mistyped::reporting;
 use crate::servers::Servers;
@@ -269,12 +271,11 @@ impl Backend for BullMq {
     }
 
     async fn load_job(&self, queue: &str, id: &str, fields: &[JobField]) -> Result<Option<JobDetail>, Error> {
-        detail::find(&self.servers, queue, id, Scope::Full(fields)).await
+        detail::find(&self.servers, queue, id, fields).await
     }
 
-    async fn related_job(&self, name: &str) -> Result<Option<JobDetail>, Error> {
-        let (queue, id) = name.rsplit_once(':').unwrap_or_default();
-        detail::find(&self.servers, queue, id, Scope::Relative).await
+    async fn flow_nodes(&self, names: &[String], links_max: usize) -> Result<Vec<onceover_backend::FlowNode>, Error> {
+        flow_nodes::read(&self.servers, names, links_max).await
     }
 
     async fn counts_per_minute(&self, queue: &str, since: i64) -> Result<Option<Vec<MinuteCount>>, Error> {
@@ -377,10 +378,6 @@ impl Writer for BullMq {
 
     async fn replay_flow(&self, adds: &[Add]) -> Result<Vec<AddResult>, Error> {
         flow_replay::send(&self.servers, adds).await
-    }
-
-    async fn flow_jobs(&self, job: &Job) -> Result<Vec<Job>, Error> {
-        flow_removal::read(&self.servers, job).await
     }
 
     async fn remove_flow(&self, jobs: &[Job]) -> Result<Outcome, Error> {

@@ -4,6 +4,7 @@ use crate::bull;
 use crate::connection::Connection;
 use crate::fields::{self, Selection};
 use crate::flavor::{self, Flavor};
+use crate::job_key;
 use crate::keyspace::Keyspace;
 use crate::libraries::Version;
 use crate::owners::BATCH_SIZE;
@@ -73,7 +74,7 @@ async fn read_batch(
     let (mut links, mut follow_ups) = (Vec::with_capacity(jobs.len()), Pipeline::new());
     for (job, responses) in jobs.iter().zip(responses.chunks(3)) {
         let field = |index: usize| list(&responses[0]).get(index).and_then(text);
-        let parent = Parent::parse(field(0), field(3));
+        let parent = Parent::resolve(conn, field(0), field(3)).await?;
         let schedule = field(1);
         let has_children = number(&responses[2]) > Some(0);
         if let Some(parent) = &parent {
@@ -219,8 +220,10 @@ async fn read_failed_children(
             .arg(FAILED_CHILDREN_MAX - 1);
     }
     for ((_, links), children) in parents.into_iter().zip(query_if_any(conn, &commands).await?) {
-        let split = |hash: String| hash.rsplit_once(':').map(|(queue, id)| (queue.to_owned(), id.to_owned()));
-        links.failed_children = list(&children).iter().filter_map(text).filter_map(split).collect();
+        let hashes: Vec<String> = list(&children).iter().filter_map(text).collect();
+        let children = job_key::resolve(conn, &hashes).await?;
+        links.failed_children =
+            children.into_iter().map(|child| (child.keyspace.base().to_owned(), child.id)).collect();
     }
     Ok(())
 }

@@ -2,6 +2,7 @@
 
 use crate::connection::Connection;
 use crate::fields::{self, Selection};
+use crate::job_key;
 use crate::keyspace::Keyspace;
 use crate::owners::BATCH_SIZE;
 use crate::servers::Servers;
@@ -22,14 +23,19 @@ pub struct Parent {
 }
 
 impl Parent {
-    /// Parses a job's `parentKey` and `parent` fields. Only the second shows where an ID with a colon begins.
-    pub fn parse(hash: Option<String>, json: Option<String>) -> Option<Parent> {
-        let hash = hash?;
+    /// Takes a job's `parentKey` and `parent` fields. The second records the queue and ID separately, but old versions lack it.
+    pub async fn resolve(
+        conn: &Connection,
+        hash: Option<String>,
+        json: Option<String>,
+    ) -> Result<Option<Parent>, Error> {
+        let Some(hash) = hash else { return Ok(None) };
         let json: serde_json::Value = json.and_then(|json| json.parse().ok()).unwrap_or_default();
-        let (queue, id) = json["queueKey"].as_str().zip(json["id"].as_str()).or_else(|| hash.rsplit_once(':'))?;
-        let queue = QueueName::from_redis_id(queue);
-        let id = id.to_owned();
-        Some(Parent { hash, queue, id })
+        if let Some((queue, id)) = json["queueKey"].as_str().zip(json["id"].as_str()) {
+            return Ok(Some(Parent { hash, queue: QueueName::from_redis_id(queue), id: id.to_owned() }));
+        }
+        let key = job_key::resolve(conn, std::slice::from_ref(&hash)).await?.pop();
+        Ok(key.map(|key| Parent { hash, queue: key.keyspace.queue(), id: key.id }))
     }
 }
 
@@ -113,7 +119,7 @@ async fn read_waiting(conn: &Connection, children: &[(usize, String)]) -> Result
     let mut parents = Vec::new();
     for ((job, hash), response) in children.iter().zip(query_if_any(conn, &commands).await?) {
         let field = |index: usize| list(&response).get(index).and_then(text);
-        let Some(parent) = Parent::parse(field(0), field(1)) else { continue };
+        let Some(parent) = Parent::resolve(conn, field(0), field(1)).await? else { continue };
         checks.cmd("SISMEMBER").arg(format!("{}:dependencies", parent.hash)).arg(hash);
         checks.cmd("ZSCORE").arg(Keyspace::from(&parent.queue).key("waiting-children")).arg(&parent.id);
         parents.push((*job, parent));

@@ -30,6 +30,7 @@ macro_rules! source {
     ($name:literal) => {
         concat!(
             include_str!("scripts/access.lua"),
+            include_str!("scripts/job_fields.lua"),
             include_str!("scripts/layout.lua"),
             include_str!("scripts/links.lua"),
             include_str!("scripts/unchanged.lua"),

@@ -12,16 +12,15 @@ use onceover_backend::{
     Refusal, Selection, Target,
 };
 use onceover_connect::ServerUrl;
+use onceover_explain::query::limits::SAMPLE_ROWS;
 use onceover_explain::text::visible;
 use onceover_explain::text::words::plural;
 use onceover_terminal as terminal;
 use serde_json::json;
 use std::collections::{HashMap, HashSet};
 
-/// The number of jobs that the preview of a bulk change shows.
-const SAMPLE_JOBS: usize = 5;
-/// The limit with further jobs that match in other fields than those.
-const SAMPLE_JOBS_MAX: usize = 10;
+/// The limit of a preview, with further jobs that match in other fields than the first ones.
+const SAMPLE_JOBS_MAX: usize = SAMPLE_ROWS + 5;
 const SAMPLE_BYTES_MAX: usize = 60;
 /// The number of skipped jobs that are named individually.
 const SKIPPED_JOBS_MAX: usize = 20;
@@ -145,7 +144,7 @@ fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &ChangeJobs, match
         let matches = matches.get(&job.id);
         let places = matches.map(Matches::places).unwrap_or_default();
         // A job that matches by accident, such as by its ID, would otherwise hide behind the first few.
-        if shown == SAMPLE_JOBS_MAX || (!shown_places.insert(places.clone()) && shown >= SAMPLE_JOBS) {
+        if shown == SAMPLE_JOBS_MAX || (!shown_places.insert(places.clone()) && shown >= SAMPLE_ROWS) {
             continue;
         }
         let (place, value) = job.error.as_ref().map_or(("data", &job.data), |error| ("error", error));

@@ -5,6 +5,7 @@ use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress};
 use onceover_actions::queues as actions;
 use onceover_args::queue::{CleanOptions, QueueOptions};
 use onceover_backend::{Backend, Capability, Cleaned, Cleanup, Error, ErrorKind, Guarded, Queue, SetPaused};
+use onceover_explain::changes::job_names::ids_sentence;
 use serde_json::json;
 
 pub async fn set_paused(backend: &Guarded, args: &QueueOptions, is_paused: bool) -> Result<u8, Error> {
@@ -53,6 +54,7 @@ pub async fn clean(backend: &Guarded, args: &QueueOptions, options: &CleanOption
             break;
         }
         note(actions::clean_preview(&plan, older_than_ms));
+        note(ids_sentence(plan.targets.iter().map(|target| target.job.id.as_str())));
         if !args.yes && !is_confirmed("Remove the jobs?") {
             if cleaned.removed > 0 {
                 note(format!("In the earlier steps: {}", actions::clean_summary(state, &cleaned)));

@@ -234,8 +234,12 @@ impl Backend for BrokerBackend {
         self.client.job(queue, id, fields).await
     }
 
-    async fn related_job(&self, id: &str) -> Result<Option<JobDetail>, Error> {
-        self.client.detail(id).await
+    async fn flow_nodes(&self, names: &[String], _links_max: usize) -> Result<Vec<onceover_backend::FlowNode>, Error> {
+        self.client.flow_nodes(names).await
+    }
+
+    async fn dependents(&self, names: &[String]) -> Result<Vec<Vec<String>>, Error> {
+        self.client.dependents(names).await
     }
 
     async fn load_add(&self, add: &Add) -> Result<Option<Add>, Error> {

@@ -14,6 +14,7 @@ mod clean;
 mod connection;
 mod dependencies;
 mod edit;
+mod flow_nodes;
 mod identity;
 mod job;
 mod job_list;

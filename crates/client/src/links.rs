@@ -97,6 +97,12 @@ impl Client {
         Ok(found)
     }
 
+    /// Implements [`Backend::dependents`](onceover_backend::Backend::dependents).
+    pub(crate) async fn dependents(&self, ids: &[String]) -> Result<Vec<Vec<String>>, Error> {
+        let awaited = self.awaited_jobs().await?;
+        Ok(ids.iter().map(|id| awaited.get(id).cloned().unwrap_or_default()).collect())
+    }
+
     /// Records each failed dependency whose failure the job does not ignore.
     async fn check_dependencies(&self, job: &Job, links: &mut JobLinks) -> Result<(), Error> {
         let (failed, mut has_removed, mut has_other_cause) = (&mut links.failed_children, false, false);

@@ -16,11 +16,6 @@ const ASKED_IDS_MAX: usize = 100;
 
 #[async_trait]
 impl DetailSource for Connection {
-    fn queue_id(&self, queue: &QueueName) -> String {
-        self.cache().names.register(queue);
-        self.origin.ids().queue(queue).into_owned()
-    }
-
     fn queue_name(&self, id: &str) -> String {
         self.cache().names.qualified(id)
     }

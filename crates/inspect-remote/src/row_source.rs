@@ -40,6 +40,10 @@ impl RowSource for Connection {
         self.origin.ids().job(queue, id)
     }
 
+    fn queue_id(&self, queue: &QueueName) -> String {
+        self.origin.ids().queue(queue).into_owned()
+    }
+
     fn job_label(&self, id: &str) -> String {
         code(id)
     }

@@ -30,6 +30,7 @@ pub async fn preview(connection: &Connection, schedule: ScheduleRef) -> Result<C
         text,
         warning,
         plan: Some(connection.schedule_runs.insert(Subject::Schedule(schedule), 1, plan)),
+        ..ChangePreview::default()
     })
 }
 

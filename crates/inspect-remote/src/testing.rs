@@ -152,11 +152,6 @@ impl Backend for Fake {
         self.respond(|content| content.jobs.iter().find(|item| item.job.id == id).cloned())
     }
 
-    async fn related_job(&self, name: &str) -> Result<Option<JobDetail>, Error> {
-        let (queue, id) = name.rsplit_once(':').unwrap_or_default();
-        self.job(queue, id).await
-    }
-
     fn adds(&self, _: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
         match mode {
             AddsMode::Past => self.rows(|content| content.past_adds.clone(), true),

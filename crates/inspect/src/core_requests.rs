@@ -67,7 +67,13 @@ impl Inspector {
             QueueQuery::RunSchedulePreview(schedule) => {
                 Reply::ChangePreview(schedules::preview_run(broker?, schedule).await?)
             }
-            QueueQuery::Flow { id } => Reply::Flow(jobs::flow::view(broker?, id).await?),
+            QueueQuery::Flow { id } => Reply::Flow({
+                let rows = self.rows()?;
+                ui::flows::view(
+                    rows,
+                    &ui::flows::read(rows, &id, onceover_explain::query::limits::FLOW_JOBS_MAX).await?,
+                )
+            }),
             QueueQuery::History(query) => {
                 Reply::History(Box::new(self.alerts.history(self.local_server()?, &self.health, query).await?))
             }

@@ -19,6 +19,10 @@ total: number | null,
  */
 matching: number, 
 /**
+ * The IDs of the first of those jobs.
+ */
+jobIds: Array<string>, 
+/**
  * If false, more jobs may be old enough than one cleanup takes.
  */
 exact: boolean, 

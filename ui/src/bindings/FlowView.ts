@@ -3,7 +3,7 @@ import type { FlowJob } from "./FlowJob";
 
 export type FlowView = { 
 /**
- * Starts with the root. Each job is listed after its parent.
+ * Starts with the roots. Each job is listed after its parent.
  */
 jobs: Array<FlowJob>, 
 /**

@@ -4,6 +4,7 @@
   import type { Perform } from '../lib/actions';
   import { plannedChange, type PlannedChange } from '../lib/plannedChange.svelte';
   import ConfirmDialog from './ConfirmDialog.svelte';
+  import DeletedJobs from './DeletedJobs.svelte';
   import Sentence from './Sentence.svelte';
 
   let { pending }: { pending: PlannedChange } = $props();
@@ -45,6 +46,7 @@
     {:else if preview}
       <p><Sentence text={preview.text} /></p>
       {#if preview.warning}<p class="warn"><Sentence text={preview.warning} /></p>{/if}
+      <DeletedJobs jobs={preview.deleted} total={preview.deletedTotal} />
     {/if}
   </div>
 </ConfirmDialog>

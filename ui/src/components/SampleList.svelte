@@ -11,10 +11,12 @@
     columns: string;
     row: Snippet<[Row]>;
   }
+  const ROWS_WITHOUT_SCROLLING = 5;
   let { rows, total, rowKey, columns, row }: Props = $props();
 </script>
 
-<ul aria-label="Preview">
+<!-- svelte-ignore a11y_no_noninteractive_tabindex -->
+<ul aria-label="Preview" tabindex={rows.length > ROWS_WITHOUT_SCROLLING ? 0 : undefined}>
   {#each rows as one (rowKey(one))}<li style:grid-template-columns={columns}>{@render row(one)}</li>{/each}
 </ul>
 {#if rows.length > 0 && total > rows.length}<p class="t3">and {count(total - rows.length)} more</p>{/if}
@@ -22,6 +24,8 @@
 <style>
   ul {
     margin-top: 8px;
+    max-height: 26vh;
+    overflow-y: auto;
     padding: 4px 8px;
     border: 1px solid var(--line);
     border-radius: 6px;

@@ -20,7 +20,8 @@ export function flowRows(jobs: FlowJob[], open: string, presses: ReadonlyMap<str
     if (job.id === open || childrenOf(job).some((child) => way.has(child))) way.add(job);
   }
   const rows: FlowRow[] = [];
-  const ahead: FlowRow[] = jobs.slice(0, 1).map((job) => ({ job, depth: 0 }));
+  const nested = new Set(jobs.flatMap((job) => job.children));
+  const ahead: FlowRow[] = jobs.filter((_, at) => !nested.has(at)).map((job) => ({ job, depth: 0 })).reverse();
   for (let row = ahead.pop(); row; row = ahead.pop()) {
     rows.push(row);
     if (row.hidden) continue;

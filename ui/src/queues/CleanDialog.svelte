@@ -10,7 +10,7 @@
   import Select from '../controls/Select.svelte';
   import type { Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
-  import { capitalized, plural } from '../lib/format';
+  import { capitalized, count, plural, shortId } from '../lib/format';
   import { quotedQueue } from '../lib/libraries.svelte';
   import { ask } from '../lib/live.svelte';
 
@@ -77,6 +77,11 @@
         <dl class="facts-list">
           <dt>To be deleted:</dt>
           <dd><Sentence text={preview.value.deleted} /></dd>
+          {#if preview.value.jobIds.length > 0}
+            {@const others = preview.value.matching - preview.value.jobIds.length}
+            <dt>Job IDs:</dt>
+            <dd><code>{preview.value.jobIds.map((id) => shortId(id)).join(', ')}</code>{others > 0 ? ` and ${count(others)} more` : ''}</dd>
+          {/if}
           <dt>Not affected:</dt>
           <dd><Sentence text={preview.value.kept} /></dd>
         </dl>

@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { JobsPreview } from '../bindings/JobsPreview';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
+  import DeletedJobs from '../components/DeletedJobs.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { Detail } from '../lib/detail.svelte';
   import { count, plural } from '../lib/format';
@@ -43,6 +44,7 @@
 
 {#snippet note()}
   {#if planned?.note}<p class="warn after"><Sentence text={planned.note} /></p>{/if}
+  {#if planned}<DeletedJobs jobs={planned.sample} total={planned.possible} />{/if}
 {/snippet}
 
 {#snippet counts()}

@@ -1,13 +1,28 @@
-//! Handles the UI's requests to remove a flow.
+//! Handles the UI's requests to show and remove a flow.
 
 use crate::ui::{Applied, RowSource, failed_change};
-use onceover_backend::{self as backend, Capability, JobState, Plan, RemoveFlow, join_list};
+use onceover_backend::{self as backend, Capability, Flow, Job, JobState, Plan, RemoveFlow, join_list};
 use onceover_explain::api::result::{Outcome, done, not_found, refused};
-use onceover_explain::api::view::{Action, ApiError, ChangePreview, RefusalCode};
+use onceover_explain::api::view::{Action, ApiError, ChangePreview, FlowJob, FlowView, RefusalCode};
+use onceover_explain::query::limits::SAMPLE_ROWS;
 use onceover_explain::query::plan_store::Subject;
+use onceover_explain::rows::flow as tree;
+use onceover_explain::text::job_names::{first_names, queues_of};
 use onceover_explain::text::plan::joined;
 use onceover_explain::text::words::{code, count, plural};
 use std::collections::BTreeMap;
+
+pub async fn read(source: &dyn RowSource, id: &str, max_jobs: usize) -> Result<Flow, ApiError> {
+    Ok(Flow::read(source.backend(), find(source, id).await?.link_name(), max_jobs).await?)
+}
+
+pub fn view(source: &dyn RowSource, flow: &Flow) -> FlowView {
+    tree::view(flow, flow.members.iter().map(|member| node(source, &member.job)).collect())
+}
+
+fn node(source: &dyn RowSource, job: &Job) -> FlowJob {
+    tree::node(job, source.job_id(&job.queue, &job.id), source.queue_id(&job.queue))
+}
 
 pub async fn preview(source: &dyn RowSource, id: String) -> Result<ChangePreview, ApiError> {
     let plan = plan(source, &id).await?;
@@ -24,13 +39,20 @@ pub async fn preview(source: &dyn RowSource, id: String) -> Result<ChangePreview
         format!("Job {} has a deferred add, which has not run and will be deleted too.", source.job_label(id))
     });
     let total = plan.jobs.len();
+    let kept = (!plan.kept.is_empty()).then(|| {
+        let ids = first_names(plan.kept.iter().map(|job| job.id.as_str()));
+        format!("{} that other work may need will be kept: {ids}.", plural(plan.kept.len() as u64, "job"))
+    });
     Ok(ChangePreview {
         text: format!(
-            "The flow has {}: {}. All will be deleted, with their payloads, results and logs.{keys} This cannot be undone.",
+            "{} in {} will be deleted, including payloads, results and logs: {}.{keys} This cannot be undone.",
             plural(total as u64, "job"),
+            queues_of(plan.jobs.iter()),
             join_list(states, "and")
         ),
-        warning: joined(deferred),
+        deleted: plan.jobs.iter().take(SAMPLE_ROWS).map(|job| node(source, job)).collect(),
+        deleted_total: total as u64,
+        warning: joined(deferred.chain(kept)),
         plan: Some(source.plans().flows.insert(Subject::job(Action::RemoveFlow, &id), total, plan)),
     })
 }
@@ -63,7 +85,10 @@ pub async fn remove(source: &dyn RowSource, plan_id: Option<&str>, id: String) -
 }
 
 async fn plan(source: &dyn RowSource, id: &str) -> Result<Plan<RemoveFlow>, ApiError> {
+    Ok(source.backend().plan_flow_removal(&find(source, id).await?).await?)
+}
+
+async fn find(source: &dyn RowSource, id: &str) -> Result<Job, ApiError> {
     let found = source.find_jobs(vec![id.to_owned()], true).await?.jobs.pop();
-    let job = found.ok_or_else(|| not_found(format!("Job {} no longer exists.", code(id))))?;
-    Ok(source.backend().plan_flow_removal(&job).await?)
+    found.ok_or_else(|| not_found(format!("Job {} no longer exists.", code(id))))
 }

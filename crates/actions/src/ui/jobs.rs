@@ -7,12 +7,13 @@ use onceover_backend::{Capability, ChangeJobs, Job, JobChange, Plan};
 use onceover_explain::api::request::{JobSelection, JobsQuery};
 use onceover_explain::api::result::{Outcome, bad_request, done, refused};
 use onceover_explain::api::view::{
-    Action, ActionResult, ApiError, JobCounts, JobState, JobsPreview, RefusalCode, Skipped,
+    Action, ActionResult, ApiError, JobCounts, JobRow, JobState, JobsPreview, RefusalCode, Skipped,
 };
 use onceover_explain::changes::jobs::{job_change, selection_kind, too_many_note};
-use onceover_explain::query::limits::{BULK_JOBS_MAX, SKIPPED_ROWS_MAX};
+use onceover_explain::query::limits::{BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use onceover_explain::query::plan_store::Subject;
 use onceover_explain::rows::job::add_to_counts;
+use onceover_explain::text::job_names::queues_of;
 use onceover_explain::text::plan::{joined, notes};
 use onceover_explain::text::words::{backend_state_view, count};
 use std::collections::HashSet;
@@ -45,15 +46,33 @@ pub async fn preview(source: &dyn RowSource, action: Action, selection: JobSelec
     if total > 1 {
         let ids: HashSet<String> = targets.iter().map(|job| source.job_id(&job.queue, &job.id)).collect();
         preview.sample.retain(|row| ids.contains(&row.id));
+        let others = targets.iter().map(|job| source.job_id(&job.queue, &job.id));
+        let others = others.filter(|id| preview.sample.iter().all(|row| row.id != *id));
+        let others = others.take(SAMPLE_ROWS - preview.sample.len()).collect();
+        preview.sample.extend(sample(source, others).await);
     }
     let more = planned.has_more.then(too_many_note);
+    let is_shown = |job: &&Job| preview.sample.iter().any(|row| row.queue == source.queue_id(&job.queue));
+    let has_hidden_queues = targets.len() > SAMPLE_ROWS && !targets.iter().all(is_shown);
+    let queues = has_hidden_queues.then(|| format!("The jobs are in {}.", queues_of(targets.iter().copied())));
     Ok(JobsPreview {
         possible: targets.len() as u64,
         keys: source.count_owners(targets).await?,
-        note: joined(more.into_iter().chain(jobs::notes(&planned.plan)).chain(planned.missing.clone())),
+        note: joined(more.into_iter().chain(queues).chain(jobs::notes(&planned.plan)).chain(planned.missing.clone())),
         plan: source.plans().jobs.insert(Subject::Jobs(action, selection), total, planned),
         ..preview
     })
+}
+
+/// Returns the rows of the planned jobs that can still be read. A busy worker may have removed some already.
+pub(super) async fn sample(source: &dyn RowSource, ids: Vec<String>) -> Vec<JobRow> {
+    let mut rows = Vec::new();
+    for id in ids {
+        if let Ok(found) = source.find_jobs(vec![id], false).await {
+            rows.extend(found.sample);
+        }
+    }
+    rows
 }
 
 /// Returns a preview that shows the selected jobs, and has no plan for them yet.

@@ -8,6 +8,7 @@ use onceover_explain::api::request::JobSelection;
 use onceover_explain::api::result::{Outcome, bad_request, done, not_found, refused};
 use onceover_explain::api::view::{Action, ActionResult, ApiError, JobCounts, JobsPreview, RefusalCode};
 use onceover_explain::changes::queues::{STILL_NEEDED, drain_summary, leftover_note, obliterated_message};
+use onceover_explain::query::limits::SAMPLE_ROWS;
 use onceover_explain::query::plan_store::Subject;
 use onceover_explain::rows::job::add_to_counts;
 use onceover_explain::text::plan::joined;
@@ -43,6 +44,8 @@ pub async fn preview(source: &dyn RowSource, action: Action, jobs: JobSelection)
             plural(surviving, "schedule")
         )
     });
+    let first = plan.jobs.iter().take(SAMPLE_ROWS).map(|job| source.job_id(&plan.queue, &job.id)).collect();
+    let sample = super::jobs::sample(source, first).await;
     let Snapshot { revision, now } = source.snapshot();
     Ok(JobsPreview {
         prediction: None,
@@ -52,7 +55,7 @@ pub async fn preview(source: &dyn RowSource, action: Action, jobs: JobSelection)
         possible: counts.all,
         counts,
         keys: plan.jobs.iter().filter(|job| job.holds_key).count() as u64,
-        sample: Vec::new(),
+        sample,
         note: joined(
             [also(plan.schedules.len(), "schedule"), repeating, also(deferred, "deferred add"), kept, surviving]
                 .into_iter()

@@ -11,7 +11,7 @@ use onceover_explain::api::result::{Outcome, done, not_found, refused};
 use onceover_explain::api::view::{ActionResult, ApiError, CleanPreview, CleanableState, RefusalCode};
 use onceover_explain::changes::queues as clean;
 use onceover_explain::changes::queues::{leftover_note, pause_message};
-use onceover_explain::query::limits::CLEAN_PREVIEW_TIME_MAX;
+use onceover_explain::query::limits::{CLEAN_PREVIEW_TIME_MAX, SAMPLE_ROWS};
 use onceover_explain::query::plan_store::Subject;
 use onceover_explain::text::words::{backend_state_view, code, queue_name};
 
@@ -85,9 +85,13 @@ pub async fn clean_preview(source: &dyn RowSource, request: CleanRequest) -> Res
         CleanPlan::Oldest(plan) => (plan.targets.len(), plan.has_more, plan.kept),
         CleanPlan::All(plan) => (plan.jobs.len(), false, plan.kept),
     };
+    let job_ids = match &plan {
+        CleanPlan::Oldest(plan) => plan.targets.iter().take(SAMPLE_ROWS).map(|target| target.job.id.clone()).collect(),
+        CleanPlan::All(plan) => plan.jobs.iter().take(SAMPLE_ROWS).map(|job| job.id.clone()).collect(),
+    };
     let preview = clean::describe(&request, now, states.to_vec(), (jobs as u64, !has_more), kept);
     let plan = source.plans().cleanups.insert(Subject::clean(&request), jobs, plan);
-    Ok(CleanPreview { revision: source.snapshot().revision, plan, ..preview })
+    Ok(CleanPreview { revision: source.snapshot().revision, plan, job_ids, ..preview })
 }
 
 fn cleanup(state: JobState, until: i64) -> Cleanup {

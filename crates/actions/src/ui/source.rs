@@ -77,6 +77,9 @@ pub trait RowSource: Sync {
     /// Returns the ID by which the UI refers to a job.
     fn job_id(&self, queue: &QueueName, id: &str) -> String;
 
+    /// Returns the ID by which the UI refers to a queue.
+    fn queue_id(&self, queue: &QueueName) -> String;
+
     /// Formats a job's ID for a message.
     fn job_label(&self, id: &str) -> String;
 

@@ -9,6 +9,7 @@ use redis::Value;
 pub async fn run(conn: &Connection, keyspace: &Keyspace, script: &str, args: &[&str]) -> Result<Value, Error> {
     let source = [
         include_str!("../scripts/access.lua"),
+        include_str!("../scripts/job_fields.lua"),
         include_str!("../scripts/unchanged.lua"),
         include_str!("scripts/shared.lua"),
         script,

@@ -47,11 +47,8 @@ end
 
 local function delete_job(job)
   local hash = base .. job.id
-  redis.call('DEL', hash, hash .. ':lock', hash .. ':logs')
-  -- The type matters: `mail:1:failed` can also be the failed jobs of the queue `mail:1`.
-  for suffix, kind in pairs({dependencies = 'set', processed = 'hash', failed = 'hash', unsuccessful = 'zset'}) do
-    if redis.call('TYPE', hash .. ':' .. suffix).ok == kind then redis.call('DEL', hash .. ':' .. suffix) end
-  end
+  if redis.call('EXISTS', hash) == 0 or is_job(hash, true) then redis.call('DEL', unpack(keys_of_job(hash))) end
+  if redis.call('TYPE', hash .. ':lock').ok == 'string' then redis.call('DEL', hash .. ':lock') end
   if job.key then redis.call('DEL', base .. 'de:' .. job.key, base .. 'dn:' .. job.key) end
   -- Bull's indexes.
   redis.pcall('ZREM', base .. 'priority', job.id)
@@ -113,7 +110,9 @@ function steps.finish()
   local collections = 'active completed delayed failed paused prioritized repeat wait waiting-children '
   for name in string.gmatch(collections, '%S+') do
     if mode ~= 'erase' and members(name, 0, 0)[1] then return 'stale' end
-    for _, id in ipairs(members(name, 0, -1)) do delete_job({id = name == 'repeat' and 'repeat:' .. id or id}) end
+    for _, id in ipairs(members(name, 0, -1)) do
+      if name == 'repeat' then redis.call('DEL', base .. 'repeat:' .. id) else delete_job({id = id}) end
+    end
   end
   local others = 'delay events id limiter limiter:index marker meta meta-paused pc priority stalled stalled-check'
   for name in string.gmatch(collections .. others, '%S+') do redis.call('DEL', base .. name) end

@@ -24,6 +24,7 @@ for first = 4, #ARGV, 5 do
   refusal = refusal or link_refusal(job)
   table.insert(outcomes, refusal or 'applied')
   if not refusal then
+    job.redis_keys = keys_of_job(base .. job.id)
     table.insert(removed, job)
     if job.direction then from_list = ' LREM' else from_set = ' ZREM' end
   end
@@ -37,8 +38,7 @@ if denied then return denied end
 -- A full Redis allows every write of a script that starts by deleting, even if the key does not exist.
 redis.call('DEL', base .. 'meta:absent')
 for _, job in ipairs(removed) do
-  local hash = base .. job.id
-  redis.call('DEL', hash, hash .. ':logs', hash .. ':dependencies', hash .. ':processed', hash .. ':failed', hash .. ':unsuccessful')
+  redis.call('DEL', unpack(job.redis_keys))
   if job.direction then
     redis.call('LREM', base .. job.from, job.direction, job.id)
   elseif job.from then

@@ -10,21 +10,18 @@ for first = 2, #ARGV, 6 do
   planned[job.hash] = true
 end
 
-local function is_unplanned(hash)
-  return hash and not planned[hash] and redis.call('EXISTS', hash) == 1
-end
-
 for _, job in ipairs(jobs) do
   local refusal
   refusal, job.from, job.direction = removal_refusal(job.base, job, depth)
   if refusal then return refusal end
   local fields = redis.call('HMGET', job.hash, 'parentKey', 'deid')
-  if is_unplanned(fields[1]) then return 'stale' end
+  if fields[1] and not planned[fields[1]] and redis.call('EXISTS', fields[1]) == 1 and is_awaited(job.hash, fields[1]) then return 'stale' end
+  job.redis_keys = keys_of_job(job.hash)
   job.key = fields[2] and redis.call('GET', job.base .. 'de:' .. fields[2]) == job.id and fields[2]
   -- A child that was added after the preview is among these, unless it has already finished.
   if redis.call('SCARD', job.hash .. ':dependencies') > 2 * #jobs + 1000 then return 'stale' end
   for _, child in ipairs(redis.call('SMEMBERS', job.hash .. ':dependencies')) do
-    if is_unplanned(child) then return 'stale' end
+    if not planned[child] and redis.pcall('HMGET', child, 'parentKey')[1] == job.hash then return 'stale' end
   end
 end
 local denied = denial(KEYS[1] .. 'meta', 'DEL XADD LREM ZREM')
@@ -32,8 +29,8 @@ if denied then return denied end
 
 for index = #jobs, 1, -1 do
   local job = jobs[index]
-  local base, hash = job.base, job.hash
-  redis.call('DEL', hash, hash .. ':logs', hash .. ':dependencies', hash .. ':processed', hash .. ':failed', hash .. ':unsuccessful')
+  local base = job.base
+  redis.call('DEL', unpack(job.redis_keys))
   if job.direction then
     redis.call('LREM', base .. job.from, job.direction, job.id)
   elseif job.from then

@@ -24,7 +24,8 @@ if priority > 0 then
   redis.call('ZADD', base .. 'prioritized', priority * 2 ^ 32, job.id)
 else
   redis.call('RPUSH', list, job.id)
-  if is_available then redis.call('ZADD', base .. 'marker', 0, '0') end
 end
+-- BullMQ sets no marker for a prioritized job, because the worker that calls it is awake.
+if is_available then redis.call('ZADD', base .. 'marker', 0, '0') end
 redis.call('XADD', base .. 'events', 'MAXLEN', '~', meta[3] or 10000, '*', 'event', 'waiting', 'jobId', job.id, 'prev', 'active')
 return 'applied'

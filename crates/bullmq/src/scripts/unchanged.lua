@@ -5,6 +5,31 @@ local function planned_job(first)
   return {id = ARGV[first], state = ARGV[first + 1], version = ARGV[first + 2], started = ARGV[first + 3], digest = ARGV[first + 4]}
 end
 
+-- Returns whether a key holds a job, or a fragment that a library wrote after the job had been deleted. See also `job_hash.rs`.
+local function is_job(hash, is_listed)
+  local fields = redis.pcall('HMGET', hash, 'timestamp', 'name', 'opts')
+  if fields.err then return false end
+  if fields[1] and fields[2] and fields[3] then return true end
+  if not is_listed and (fields[1] or fields[2]) and not fields[3] then return false end
+  local known = 0
+  for name in string.gmatch(JOB_FIELDS, '%S+') do known = known + redis.call('HEXISTS', hash, name) end
+  return known > 0 and known == redis.call('HLEN', hash)
+end
+
+-- Returns a job's hash and those of its other keys that exist. A name is not enough: `mail:1:failed` can also be the failed jobs of the
+-- queue `mail:1`, or the job `1:failed`.
+local function keys_of_job(hash)
+  local keys = {hash}
+  if redis.call('EXISTS', hash .. ':logs', hash .. ':dependencies', hash .. ':processed', hash .. ':failed', hash .. ':unsuccessful') == 0 then
+    return keys
+  end
+  for suffix, kind in pairs({logs = 'list', dependencies = 'set', processed = 'hash', failed = 'hash', unsuccessful = 'zset'}) do
+    local key = hash .. ':' .. suffix
+    if redis.call('TYPE', key).ok == kind and (kind ~= 'hash' or redis.call('HEXISTS', key, 'timestamp') == 0) then table.insert(keys, key) end
+  end
+  return keys
+end
+
 -- Returns whether a job's hash is still as it was read. The caller checks the job's state.
 local function is_unchanged(hash, job)
   local exists = redis.call('EXISTS', hash) == 1
@@ -42,6 +67,7 @@ end
 -- Returns why a job cannot be removed, as far as both libraries agree. Otherwise returns nil and the results of `locate`.
 local function removal_refusal(base, job, depth)
   if not is_unchanged(base .. job.id, job) then return 'stale' end
+  if job.state ~= 'gone' and not is_job(base .. job.id, job.state ~= 'in-no-list') then return 'not-a-job' end
   if redis.call('EXISTS', base .. job.id .. ':lock') == 1 then return 'locked' end
   local from, direction = locate(base, job, depth)
   -- The caller has searched the whole list for a job that is in no list, and nothing can return such a job to one.

@@ -113,10 +113,6 @@ impl Backend for AllQueues {
         self.named(queue.to_owned()).await?.backend.load_job(queue, id, fields).await
     }
 
-    async fn related_job(&self, name: &str) -> Result<Option<JobDetail>> {
-        self.main.related_job(name).await
-    }
-
     fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
         match (&self.client, &self.redis) {
             (Some(client), Some(_)) => Box::new(WithHeldKeys { all: self.clone(), adds: client.all_adds(queue, mode) }),

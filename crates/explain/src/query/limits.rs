@@ -50,7 +50,7 @@ pub const STORED_PLAN_JOBS_MAX: usize = 200_000;
 /// Skipped jobs or keys listed in the result of a bulk action.
 pub const SKIPPED_ROWS_MAX: usize = 100;
 /// Jobs or keys shown in the preview of a bulk action.
-pub const SAMPLE_ROWS: usize = 5;
+pub const SAMPLE_ROWS: usize = 20;
 /// Children or dependencies shown for a job.
 pub const RELATIVES_SHOWN_MAX: usize = 100;
 /// Active jobs shown for a client.

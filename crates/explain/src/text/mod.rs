@@ -6,6 +6,7 @@ pub mod decision;
 pub mod diagnosis;
 pub mod duration;
 pub mod fold;
+pub mod job_names;
 pub mod key;
 pub mod notes;
 pub mod options;

@@ -93,6 +93,7 @@ pub async fn preview(server: &LocalServer, seq: u64) -> Result<ChangePreview, Ap
         ),
         warning: Some("Every job runs again, including any that has already completed or has yet to run.".to_owned()),
         plan: None,
+        ..ChangePreview::default()
     })
 }
 

@@ -17,10 +17,6 @@ use std::collections::BTreeSet;
 
 #[async_trait]
 impl DetailSource for CoreRows {
-    fn queue_id(&self, queue: &QueueName) -> String {
-        queue.name.clone()
-    }
-
     fn queue_name(&self, id: &str) -> String {
         id.to_owned()
     }

@@ -142,8 +142,12 @@ impl Backend for CoreBackend {
         Ok(job::find(&self.0, id).await?.filter(|found| found.job.queue.name == queue))
     }
 
-    async fn related_job(&self, name: &str) -> Result<Option<JobDetail>> {
-        job::find(&self.0, name).await
+    async fn flow_nodes(&self, names: &[String], _links_max: usize) -> Result<Vec<onceover_backend::FlowNode>> {
+        flows::nodes(&self.0, names.to_vec()).await
+    }
+
+    async fn dependents(&self, names: &[String]) -> Result<Vec<Vec<String>>> {
+        flows::dependents(&self.0, names.to_vec()).await
     }
 
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>> {
@@ -188,10 +192,6 @@ impl Writer for CoreBackend {
 
     async fn change_targets(&self, targets: &[Target<Job>], change: JobChange) -> Result<Vec<Outcome>> {
         jobs::change(&self.0, targets, change).await
-    }
-
-    async fn flow_jobs(&self, job: &Job) -> Result<Vec<Job>> {
-        flows::read(&self.0, job).await
     }
 
     async fn remove_flow(&self, jobs: &[Job]) -> Result<Outcome> {

@@ -54,6 +54,10 @@ impl RowSource for CoreRows {
         id.to_owned()
     }
 
+    fn queue_id(&self, queue: &QueueName) -> String {
+        queue.name.clone()
+    }
+
     fn job_label(&self, id: &str) -> String {
         short_id(&JobId::parse(id))
     }

@@ -122,7 +122,7 @@ fn bulk_action_reports_skipped_jobs() {
     );
     assert_eq!((&preview["counts"]["delayed"], &preview["counts"]["active"]), (&json!(1_200), &json!(1)));
     let sampled: Vec<&Value> = preview["sample"].as_array().unwrap().iter().map(|row| &row["state"]).collect();
-    assert_eq!(sampled, ["delayed"; 4]);
+    assert_eq!(sampled, ["delayed"; 20]);
 
     let promoted = bench.call(json!({ "type": "bulkJobs", "action": "promote", "jobs": { "by": "ids", "ids": ["job-7", "ready", "nobody"] } }));
     assert_eq!(promoted["message"], "Promoted 1 job. 2 were skipped.");

@@ -4,7 +4,6 @@ pub(crate) mod actions;
 pub(crate) mod allowed;
 pub(crate) mod detail;
 mod family;
-pub(crate) mod flow;
 pub(crate) mod lifecycle;
 mod record;
 pub(crate) mod removed;

@@ -30,7 +30,7 @@ fn bulk_release_skips_changed_keys_and_can_be_undone() {
     let preview = bench.call(json!({ "type": "keysPreview", "keys": { "by": "refs", "keys": loaded } }));
     assert_eq!((&preview["changed"], &preview["groups"][0]["keys"]), (&json!(10), &json!(990)));
     assert_eq!(preview["groups"][0]["owners"], "990 keys held by waiting jobs");
-    assert_eq!(preview["sample"].as_array().unwrap().len(), 5);
+    assert_eq!(preview["sample"].as_array().unwrap().len(), 20);
 
     let released = bench.call(json!({ "type": "releaseKeys", "keys": loaded, "leaveOutActive": false }));
     assert_eq!(released["message"], "Released 990 keys. 10 had changed and were skipped.");

@@ -10,9 +10,6 @@ use onceover_explain::api::view::ApiError;
 /// Finds the item that the UI names. All related items are read through the source's backend.
 #[async_trait]
 pub trait DetailSource: RowSource {
-    /// Returns the ID by which the UI refers to a queue.
-    fn queue_id(&self, queue: &QueueName) -> String;
-
     /// Returns the backend's name for a queue that the UI refers to.
     fn queue_name(&self, id: &str) -> String;
 

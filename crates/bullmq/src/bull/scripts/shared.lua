@@ -58,7 +58,7 @@ local function delete_job(id, with_key)
   -- Bull deletes the job's debounce key even if a newer job holds it. That job's key is kept here.
   if key and redis.call('GET', base .. 'de:' .. key) == id then write('DEL', base .. 'de:' .. key) end
   write('ZREM', base .. 'priority', id)
-  write('DEL', base .. id, base .. id .. ':logs')
+  write('DEL', unpack(keys_of_job(base .. id)))
   local limited = redis.call('HMGET', base .. 'limiter:index', id)[1]
   if limited then
     write('SREM', limited, id)

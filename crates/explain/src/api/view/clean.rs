@@ -18,6 +18,8 @@ pub struct CleanPreview {
     pub total: Option<u64>,
     /// The jobs that will be deleted.
     pub matching: u64,
+    /// The IDs of the first of those jobs.
+    pub job_ids: Vec<String>,
     /// If false, more jobs may be old enough than one cleanup takes.
     pub exact: bool,
     /// Describes what will be deleted.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct FlowView {
-    /// Starts with the root. Each job is listed after its parent.
+    /// Starts with the roots. Each job is listed after its parent.
     pub jobs: Vec<FlowJob>,
     /// Describes jobs that are missing from the tree.
     pub note: Option<String>,

@@ -329,6 +329,9 @@ pub struct JobsPreview {
 pub struct ChangePreview {
     /// What the change does.
     pub text: String,
+    /// The first of the jobs that it deletes.
+    pub deleted: Vec<super::FlowJob>,
+    pub deleted_total: u64,
     /// The work that it deletes or repeats.
     pub warning: Option<String>,
     /// The confirmation sends this back.
