@@ -3,7 +3,7 @@
 use crate::{Capabilities, Capability, Consequence, Dedup, Job, JobChange, JobState, Outcome};
 
 pub const FAILED_NOT_EDITABLE: &str =
-    "This server cannot edit a failed job. Replay the job with another payload, or pause the queue and retry it first.";
+    "bunqueue cannot edit a failed job. Pause the queue, retry the job, edit its payload, and resume the queue.";
 
 /// An action on one job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -27,6 +27,12 @@ pub struct AddTrace {
     /// If a duplicate's payload differs only in [incidental](crate::incidental) fields, their paths.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub incidental_fields: Vec<String>,
+    /// Whether a broker has logged the add as part of a flow.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_in_flow: bool,
+    /// If the add was sent together with a flow: its position in that request, from 1, and the request's number of adds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub batch: Option<(u32, u32)>,
 }
 
 /// A job whose custom ID the queue's counter has reached. The library stores the new job in its place, without a check.

@@ -6,7 +6,7 @@
 use crate::packed::PackedRecord;
 use crate::{Client, ServerKind, parse};
 use bytes::BytesMut;
-use onceover_backend::{Error, Job, Outcome};
+use onceover_backend::{Error, Job, JobState, Outcome};
 use onceover_wire::json::{to_json, to_json_value};
 use onceover_wire::msgpack::write::{self, MapWriter};
 use onceover_wire::msgpack::{Raw, Value};
@@ -30,6 +30,9 @@ impl Client {
         let mut map = MapWriter::begin(&mut command);
         map.str("cmd", "Update");
         map.str("id", &job.id);
+        if job.state == JobState::Failed {
+            map.bool("failed", true);
+        }
         let omitted: &[&str] = if self.kind == ServerKind::Bunqueue { &FLOW_FIELDS } else { &[] };
         map.raw("data", &merged(&edited, &stored?.unwrap_or_default(), omitted));
         drop(map);

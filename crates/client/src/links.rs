@@ -50,7 +50,9 @@ impl Client {
                 JobLinks::of_state(job.state)
             };
             if job.state == JobState::Failed {
-                found.unsupported.push((JobAction::Edit, FAILED_NOT_EDITABLE.to_owned()));
+                if self.kind() == ServerKind::Bunqueue {
+                    found.unsupported.push((JobAction::Edit, FAILED_NOT_EDITABLE.to_owned()));
+                }
                 found.consequences.extend((job.links.stalls > 0).then_some(Consequence::MayHaveSucceeded));
             }
             if can_withdraw(job) && awaited.contains_key(&job.id) {

@@ -158,6 +158,22 @@ impl State {
         self.events.push(ScriptEvent::Add(Arc::new(add), source));
     }
 
+    /// Numbers the adds of the transaction that began at this event, if it has added a flow. Other adds keep sharing their fields.
+    pub(crate) fn record_batch(&mut self, first_event: usize) {
+        let mut adds = Vec::new();
+        for event in self.events.iter_mut().skip(first_event) {
+            if let ScriptEvent::Add(add, _) = event {
+                adds.push(add);
+            }
+        }
+        if adds.iter().any(|add| add.has_children) {
+            let size = u32::try_from(adds.len()).unwrap_or(u32::MAX);
+            for (position, add) in (1..).zip(adds) {
+                Arc::make_mut(add).batch = Some((position, size));
+            }
+        }
+    }
+
     /// Forgets the data. Returns it, because freeing it takes time.
     pub(crate) fn unload(&mut self) -> Keyspace {
         (self.run_id, self.events, self.queue_index) = (new_run_id(), Vec::new(), QueueIndex::default());

@@ -245,9 +245,9 @@ fn bad_keys_and_strategies_are_named() {
         (json!({"uniqueKey": "k", "dedup": {"keepLastIfActive": 2}}), "dedup.keepLastIfActive must be a boolean"),
         (json!({"dedup": {"key": true}}), "dedup.key must be a string"),
         (json!({"deduplication": {"id": "k", "ttl": "1m"}}), "deduplication.ttl must be a number"),
-        (json!({"dedup": {}}), "Deduplication requires either hash: true or a custom key"),
-        (json!({"dedup": {"ttl": 5}}), "Deduplication requires either hash: true or a custom key"),
-        (json!({"uniqueKey": "", "dedup": {"ttl": 5}}), "Deduplication requires either hash: true or a custom key"),
+        (json!({"dedup": {}}), crate::MISSING_KEY),
+        (json!({"dedup": {"ttl": 5}}), crate::MISSING_KEY),
+        (json!({"uniqueKey": "", "dedup": {"ttl": 5}}), crate::MISSING_KEY),
     ] {
         assert_eq!(error_message(&push(&fields)), text, "{fields}");
     }

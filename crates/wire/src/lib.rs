@@ -27,6 +27,7 @@ pub mod schema;
 mod summary;
 pub mod timestamp;
 
+pub use crate::decode::MISSING_KEY;
 pub use decode::decode;
 pub use field_path::field_at;
 pub use fingerprint::fingerprint;

@@ -41,11 +41,6 @@ function only(states: JobState[], what: string): (row: JobRow) => string | null 
   return (row) => (isOneOf(row, states) ? null : `The job ${stateVerb(row.state)}. Only ${what}.`);
 }
 
-const whyNotEditable = only(
-  ['waiting', 'prioritized', 'delayed', 'waiting-children'],
-  'jobs that have not started can be edited',
-);
-
 function preview(row: JobRow, change: JobChangeId): void {
   setParams({ open: row.id }, true);
   previewJobChange(change, row.id);
@@ -107,8 +102,10 @@ const ACTIONS: RowAction<JobRow>[] = [
     changes: true,
     can: 'edit',
     needs: 'editData',
-    // Servers differ in which states can be edited, and say so in the job's details.
-    blocked: (row) => (live.overview?.place || isBullMq(row.queue) ? null : whyNotEditable(row)),
+    blocked: (row) =>
+      isOneOf(row, ['active', 'completed'])
+        ? `The job ${stateVerb(row.state)}, so a new payload would have no effect.`
+        : null,
     run: edit,
   },
   {

@@ -139,6 +139,8 @@ fn engine_trace(record: &AddRecord) -> AddTrace {
         key_before: record.key_before.as_ref().map(expiry),
         key_after: record.key_after.as_ref().map(expiry),
         previous: engine_previous(record).map(Box::new),
+        is_in_flow: record.add.is_in_flow(),
+        batch: if record.add.is_in_flow() { record.bulk } else { None },
         ..AddTrace::default()
     }
 }
@@ -170,7 +172,9 @@ fn engine_previous(AddRecord { decision, .. }: &AddRecord) -> Option<PreviousJob
 fn scripted_trace(add: &ScriptedAdd) -> AddTrace {
     let json =
         |options: &Option<Payload>| options_to_json(options.as_deref()?).text()?.parse::<serde_json::Value>().ok();
-    let options = add.library.zip(json(&add.options)).map(|(library, options)| {
+    let options = json(&add.options);
+    let has_parent = options.as_ref().is_some_and(|options| !options["parent"].is_null());
+    let options = add.library.zip(options).map(|(library, options)| {
         let age_ms = add.existing_at.map(|at| add.at.since(at).0);
         Box::new(job_options::parse(
             library,
@@ -185,6 +189,8 @@ fn scripted_trace(add: &ScriptedAdd) -> AddTrace {
         key_after: add.key_after,
         previous: add.previous.clone(),
         overwritten: add.overwritten.clone(),
+        is_in_flow: add.has_children || has_parent,
+        batch: add.batch,
         ..AddTrace::default()
     }
 }

@@ -30,6 +30,18 @@ impl AddLog {
         self.get(self.locate(|ring| ring.jobs.creator(Name::ScriptedJob(queue, id)))?.seq)
     }
 
+    /// Returns the add that created the existing BullMQ or Bull job with this ID and `timestamp`. A crash can lose the removal of a job
+    /// and the add that reused its ID, so an entry without a timestamp counts only if no gap follows it.
+    #[must_use]
+    pub fn confirmed_creator(&self, queue: &str, id: &str, timestamp: i64) -> Option<&AddEntry> {
+        let entry = self.scripted_creator(queue, id).filter(|entry| entry.removed_at().is_none())?;
+        let is_same_job = match entry.scripted()?.job_timestamp {
+            Some(recorded) if entry.deferred_job().is_none() => recorded.get() == timestamp,
+            _ => self.gaps().iter().all(|gap| gap.before <= entry.seq),
+        };
+        is_same_job.then_some(entry)
+    }
+
     pub(crate) fn record_scripted_event(&mut self, ScriptedJobEvent { at, queue, id, key, step }: ScriptedJobEvent) {
         let job = Name::ScriptedJob(&queue, &id);
         match (&step, &key) {

@@ -16,6 +16,7 @@ use onceover_wire::msgpack::{Raw, Value};
 use serde::{Deserialize, Serialize};
 
 use std::net::SocketAddr;
+use std::num::NonZeroI64;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
@@ -64,6 +65,9 @@ pub struct ScriptedAdd {
     pub options_bytes: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key_after: Option<Expiry>,
+    /// The job's `timestamp` field, which tells it from other jobs with its ID.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub job_timestamp: Option<NonZeroI64>,
     /// Its fields can be used as the add's own. A change copies them first if they are shared.
     #[serde(flatten)]
     pub common: Arc<CommonFields>,
@@ -108,6 +112,9 @@ pub struct CommonFields {
     #[serde(skip)]
     pub is_owner_gone: bool,
     pub has_children: bool,
+    /// If the add's transaction added a flow: the add's position in it, from 1, and its number of adds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub batch: Option<(u32, u32)>,
     /// What the script returned instead of a job ID.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<ArcStr>,

@@ -24,6 +24,9 @@ pub struct AddNotes {
     /// The fault that was injected into the add.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fault: Option<Fault>,
+    /// Set for the first job of a chain, whose own options do not show that it belongs to a flow.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub starts_chain: bool,
 }
 
 /// An integer of 2^53 or more, as it was written in JSON.
@@ -82,6 +85,15 @@ impl Add {
     #[must_use]
     pub fn fault(&self) -> Option<Fault> {
         self.notes.as_ref()?.fault
+    }
+
+    /// Returns whether the add names a parent, children or dependencies, or was sent in a flow that depends on it.
+    #[must_use]
+    pub fn is_in_flow(&self) -> bool {
+        let has_links = self.spec.rare.as_ref().is_some_and(|rare| {
+            rare.parent_id.is_some() || !rare.children_ids.is_empty() || !rare.depends_on.is_empty()
+        });
+        has_links || self.notes.as_ref().is_some_and(|notes| notes.starts_chain)
     }
 
     /// Labels the add with an injected fault, or removes the label.

@@ -85,7 +85,7 @@ pub struct Schedule {
 
 impl Schedule {
     /// Builds the add for one run.
-    pub(crate) fn add(&self) -> Add {
+    pub fn add(&self) -> Add {
         let (dedup_key, data) = (self.rule.dedup_key.clone(), self.data.clone());
         Add { dedup_key, data, ..Add::new(self.rule.spec.clone()) }
     }

@@ -69,6 +69,7 @@ impl Engine {
     ) -> Result<Reply, Rejection> {
         match change {
             JobCommand::Progress { id, progress, message } => self.set_progress(now, &id, progress, message, effects),
+            JobCommand::UpdateFailed { id, data } => self.update_failed(now, &id, data, effects),
             JobCommand::Update { id, data } => self.update_data(now, &id, data, effects),
             JobCommand::ChangePriority { id, priority, lifo } => self.change_priority(now, &id, priority, lifo),
             JobCommand::ChangeDelay { claim, delay } => self.change_delay(now, &claim, delay, effects),

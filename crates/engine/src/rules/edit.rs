@@ -60,6 +60,27 @@ impl Engine {
         effects: &mut Effects,
     ) -> Result<Reply, Rejection> {
         let generation = self.current_run(id).ok_or(Rejection::CannotUpdate)?;
+        Ok(self.replace_data(now, generation, data, effects))
+    }
+
+    pub(crate) fn update_failed(
+        &mut self,
+        now: Timestamp,
+        id: &JobId,
+        data: Option<Payload>,
+        effects: &mut Effects,
+    ) -> Result<Reply, Rejection> {
+        let job = self.jobs.by_id(id).filter(|job| job.state == StoredState::Failed).ok_or(Rejection::CannotUpdate)?;
+        Ok(self.replace_data(now, job.generation, data, effects))
+    }
+
+    fn replace_data(
+        &mut self,
+        now: Timestamp,
+        generation: Generation,
+        data: Option<Payload>,
+        effects: &mut Effects,
+    ) -> Reply {
         let fingerprint = self.fingerprint(data.as_ref());
         let job = self.job_mut(generation);
         job.fingerprint = fingerprint;
@@ -70,7 +91,7 @@ impl Engine {
         }
         self.dirty.job_data(generation);
         effects.record(generation, now, Transition::Edited { data });
-        Ok(Reply::Ok)
+        Reply::Ok
     }
 
     /// Returns the unfinished job with this ID or, for a repeating job that has completed, its current run.
@@ -251,7 +272,7 @@ impl Engine {
         Ok(Reply::Ok)
     }
 
-    /// Handles the UI's Edit action. Rejects the edit if the job is active or finished, or its payload has changed since it was loaded.
+    /// Handles the UI's Edit action. Rejects the edit if the job is active or completed, or its payload has changed since it was loaded.
     pub(crate) fn edit_manually(
         &mut self,
         now: Timestamp,
@@ -263,15 +284,15 @@ impl Engine {
     ) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(id).filter(|job| job.generation == generation).ok_or(Rejection::JobNotFound)?;
         match job.state {
-            StoredState::Queued | StoredState::Blocked => {}
-            StoredState::Active | StoredState::Completed | StoredState::Failed => {
+            StoredState::Queued | StoredState::Blocked | StoredState::Failed => {}
+            StoredState::Active | StoredState::Completed => {
                 return Err(Rejection::Changed(format!("Job {id} is now {}", job.state_name(now).as_str())));
             }
         }
         if job.fingerprint != seen {
             return Err(Rejection::Changed(format!("The payload of job {id} has changed since it was loaded")));
         }
-        self.update_data(now, id, data, effects)
+        Ok(self.replace_data(now, generation, data, effects))
     }
 
     /// Handles the UI's Retry action. Requeues a finished job unless another unfinished job owns its key.

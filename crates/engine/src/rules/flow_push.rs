@@ -13,6 +13,7 @@ use crate::rules::plan::blank;
 use crate::state::Engine;
 use crate::time::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// The jobs of a flow, indexed by ID.
 struct Topology<'a> {
@@ -106,6 +107,11 @@ impl Engine {
             let job = self.job(generation);
             records.push(JobRecord { job: job.clone(), state: job.state_name(now) });
         }
+        for (record, job) in effects.adds.iter_mut().rev().zip(jobs.iter().rev()) {
+            if !record.add.is_in_flow() && self.dependents.contains_key(&job.id) {
+                Arc::make_mut(record.add.notes.get_or_insert_default()).starts_chain = true;
+            }
+        }
         self.notify_flow(now, &records, effects);
         Ok(records)
     }
@@ -121,7 +127,7 @@ impl Engine {
     }
 
     /// Validates a flow without changing anything. An error includes the index of the offending job.
-    fn check_flow(&self, jobs: &[FlowJob]) -> Result<(), (usize, Rejection)> {
+    pub fn check_flow(&self, jobs: &[FlowJob]) -> Result<(), (usize, Rejection)> {
         let rejected = |(at, reason): (usize, FlowRejection)| (at, Rejection::from(reason));
         let topology = Topology::new(jobs).map_err(rejected)?;
         for position in 0..jobs.len() {

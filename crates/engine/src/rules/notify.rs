@@ -126,7 +126,9 @@ pub(crate) fn notify_command(at: Timestamp, command: &Command, reply: &Reply, ef
 fn notify_job(at: Timestamp, change: &JobCommand, effects: &mut Effects) {
     match change {
         JobCommand::Promote { id } => effects.notify(at, "job:promoted", [("jobId", id.into())]),
-        JobCommand::Update { id, .. } => effects.notify(at, "job:data-updated", [("jobId", id.into())]),
+        JobCommand::Update { id, .. } | JobCommand::UpdateFailed { id, .. } => {
+            effects.notify(at, "job:data-updated", [("jobId", id.into())])
+        }
         JobCommand::Discard { claim } => effects.notify(at, "job:discarded", [("jobId", (&claim.id).into())]),
         JobCommand::ChangePriority { id, priority, .. } => {
             let priority = Field::Number(*priority as f64);

@@ -56,7 +56,7 @@ fn invalid_adds_are_rejected() {
         (NewAdd::default(), "Queue name is required"),
         (NewAdd { queue: "a b".to_owned(), ..minimal_add() }, "Queue name contains invalid characters"),
         (NewAdd { priority: Some(i32::MIN), ..minimal_add() }, "priority must be at least -2147483647"),
-        (NewAdd { extend: true, ..minimal_add() }, "Deduplication requires either hash: true or a custom key"),
+        (NewAdd { extend: true, ..minimal_add() }, onceover_wire::MISSING_KEY),
     ];
     for (draft, text) in table {
         assert_eq!(add(&draft, None).unwrap_err().message, text);

@@ -36,7 +36,12 @@ fn node(entry: &AddEntry) -> Option<Node> {
 
 /// Returns the adds of the flow that the add `seq` belongs to, or why they cannot be replayed.
 fn find(log: &AddLog, seq: u64) -> Result<Vec<AddEntry>, String> {
-    let node_at = |seq: u64| node(log.get(seq)?);
+    let (position, size) = log.get(seq).and_then(|entry| entry.scripted()?.batch).ok_or(INCOMPLETE)?;
+    let batch = seq + 1 - u64::from(position)..=seq + u64::from(size - position);
+    if batch.clone().any(|seq| log.get(seq).is_none()) {
+        return Err(INCOMPLETE.to_owned());
+    }
+    let node_at = |seq: u64| if batch.contains(&seq) { node(log.get(seq)?) } else { None };
     let mut first = seq;
     while node_at(first).ok_or(INCOMPLETE)?.parent.is_some() {
         if seq - first == FLOW_JOBS_MAX as u64 {
@@ -60,8 +65,7 @@ fn find(log: &AddLog, seq: u64) -> Result<Vec<AddEntry>, String> {
         }
         end += 1;
     }
-    let may_be_cut = log.get(end).is_none() && log.gaps().iter().any(|gap| gap.after < end && end < gap.before);
-    if end <= seq || may_be_cut || !childless.is_empty() {
+    if end <= seq || !childless.is_empty() {
         return Err(INCOMPLETE.to_owned());
     }
     Ok((first..end).filter_map(|seq| log.get(seq).cloned()).collect())

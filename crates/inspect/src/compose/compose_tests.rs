@@ -67,11 +67,7 @@ fn dry_run_predicts_the_decision_without_side_effects() {
     let invalid = [
         (json!({ "queue": "" }), "queue", "Queue name is required"),
         (json!({ "priority": i32::MIN }), "priority", "priority must be at least -2147483647"),
-        (
-            json!({ "dedupId": "", "extend": true }),
-            "dedup.key",
-            "Deduplication requires either hash: true or a custom key",
-        ),
+        (json!({ "dedupId": "", "extend": true }), "dedup.key", onceover_wire::MISSING_KEY),
         (json!({ "dependsOn": ["nobody"] }), "dependsOn", "Dependency job not found: nobody"),
         (
             json!({ "dataText": "{" }),

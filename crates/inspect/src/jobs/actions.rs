@@ -13,7 +13,7 @@ use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::{Action, ActionResult, ApiError, RefusalCode};
 use onceover_explain::text::words::short_id;
 
-/// Replaces the payload of a job that has not started. Refuses if `generation` or the payload's `version` is out of
+/// Replaces the payload of a job that has not started, or has failed. Refuses if `generation` or the payload's `version` is out of
 /// date.
 pub async fn edit_data(broker: &BrokerHandle, id: &str, generation: u64, version: &str, text: &str) -> Outcome {
     let job = JobId::parse(id);

@@ -2,7 +2,7 @@
 
 use crate::query::data::{can_replay, full_payload};
 use crate::query::key_alerts::KeyInspector;
-use onceover_backend::{FAILED_NOT_EDITABLE, JobAction, JobChange, JobLinks, JobState};
+use onceover_backend::{JobAction, JobChange, JobLinks, JobState};
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
 use onceover_engine::model::key::KeyEntry;
@@ -35,7 +35,6 @@ pub fn refusal(core: &CoreView<'_>, action: Action, job: &Job) -> Option<String>
     match (action, state) {
         (Action::Retry, _) => shared(JobAction::Change(JobChange::Retry)).or_else(|| key_taken(core, job)),
         (Action::Promote, _) => shared(JobAction::Change(JobChange::Promote)),
-        (Action::Edit, JobState::Failed) => Some(FAILED_NOT_EDITABLE.to_owned()),
         (Action::Edit, _) => shared(JobAction::Edit),
         (Action::Fail, JobState::WaitingChildren | JobState::Completed | JobState::Failed) => {
             only("waiting and active jobs can be marked as failed")

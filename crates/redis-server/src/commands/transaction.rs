@@ -75,6 +75,7 @@ impl Executor {
         }
         let id = self.state().current;
         self.state().write(id, |client| client.encoder(usize::MAX).header('*', commands.len()));
+        let first_event = self.state().events.len();
         for command in &commands {
             let args: Vec<&[u8]> = command.iter().map(|arg| &**arg).collect();
             let target = self.state().resolve(&args);
@@ -86,6 +87,7 @@ impl Executor {
                 Err(error) => self.reply(&Reply::Error(error)),
             }
         }
+        self.state().record_batch(first_event);
         Action::RunTransaction(commands)
     }
 }

@@ -7,6 +7,7 @@ use onceover_backend::trace::{Expiry, Library, OverwrittenJob};
 use onceover_broker::observe::scripted::ScriptedAdd;
 use onceover_engine::model::key::DecisionCode as Code;
 use onceover_keyspace::{Bytes, Command, Keyspace, Reply, number};
+use std::num::NonZeroI64;
 use std::sync::Arc;
 
 /// One database, read through ordinary commands.
@@ -232,6 +233,7 @@ fn describe(request: &Request<'_>, existing_data: Option<&[u8]>) -> ScriptedAdd 
     if !request.custom_id.is_empty() {
         add.custom_id = text(&request.custom_id);
     }
+    add.job_timestamp = request.timestamp.and_then(NonZeroI64::new);
     add.has_children = request.has_children;
     if let Some(existing) = existing_data.filter(|existing| *existing != request.data).map(content)
         && !add.data.as_ref().is_some_and(|data| data.is_same_json(&existing))

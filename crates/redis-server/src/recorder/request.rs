@@ -1,6 +1,6 @@
 //! Recognizes the scripts that add jobs by their arguments.
 
-use onceover_keyspace::number::format_double;
+use onceover_keyspace::number::{format_double, integer};
 use onceover_wire::msgpack::{Raw, Value};
 use std::borrow::Cow;
 
@@ -20,6 +20,8 @@ pub(super) struct Request<'a> {
     pub(super) data: &'a [u8],
     /// MessagePack or JSON.
     pub(super) options: &'a [u8],
+    /// The creation time that the job stores.
+    pub(super) timestamp: Option<i64>,
     /// Whether the job is a flow's parent.
     pub(super) has_children: bool,
 }
@@ -40,7 +42,9 @@ impl<'a> Request<'a> {
 
     /// Recognizes the scripts in `crates/bullmq` that send an add or a replay. Their first key is the counter, or for Bull the prefix.
     fn of_onceover(keys: &[&'a [u8]], args: &[&'a [u8]]) -> Option<Request<'a>> {
-        let &[custom_id, name, data, options, _, _, _, b"LPUSH" | b"RPUSH", key, _, ..] = args else { return None };
+        let &[custom_id, name, data, options, timestamp, _, _, b"LPUSH" | b"RPUSH", key, _, ..] = args else {
+            return None;
+        };
         let prefix =
             keys.first().map(|key| key.strip_suffix(b"id").unwrap_or(key)).filter(|key| key.ends_with(b":"))?;
         Some(Request {
@@ -50,11 +54,12 @@ impl<'a> Request<'a> {
             key: Some(key).filter(|key| !key.is_empty()),
             data,
             options,
+            timestamp: integer(timestamp).ok(),
             has_children: args.get(OWN_PARENT_POSITION).is_some_and(|flag| *flag == b"1"),
         })
     }
 
-    /// The first argument is a MessagePack array that starts with the prefix, the custom ID and the name.
+    /// The first argument is a MessagePack array that starts with the prefix, the custom ID, the name and the timestamp.
     fn of_bullmq(keys: &[&[u8]], args: &[&'a [u8]]) -> Option<Request<'a>> {
         let &[packed, data, options, ..] = args else { return None };
         let Value::Array(items) = Raw::parse(packed).ok()?.value() else { return None };
@@ -66,6 +71,7 @@ impl<'a> Request<'a> {
             number => Cow::Owned(format_double(number.number()?).into_bytes()),
         };
         let name = as_bytes(items.next()?);
+        let timestamp = items.next().and_then(|time| time.number()).map(|time| time as i64);
         // The position of the key differs between versions. It follows the parent's keys, which can have the same prefix.
         let (mut key, mut has_children) = (None, false);
         // Only a parent's add names this list: among the script's keys, or in older versions among its arguments.
@@ -75,13 +81,24 @@ impl<'a> Request<'a> {
             has_children |= is_parent_list(item);
         }
         has_children |= keys.iter().any(|key| is_parent_list(key));
-        Some(Request { prefix, custom_id, name, key, data, options, has_children })
+        Some(Request { prefix, custom_id, name, key, data, options, timestamp, has_children })
     }
 
     fn of_bull(args: &[&'a [u8]]) -> Option<Request<'a>> {
-        let &[prefix, custom_id, name, data, options, _, _, _, _, b"LPUSH" | b"RPUSH", ..] = args else { return None };
+        let &[prefix, custom_id, name, data, options, timestamp, _, _, _, b"LPUSH" | b"RPUSH", ..] = args else {
+            return None;
+        };
         let key = args.get(BULL_KEY_POSITION).and_then(|key| deduplication_key(prefix, key));
-        Some(Request { prefix, custom_id: custom_id.into(), name: Some(name), key, data, options, has_children: false })
+        Some(Request {
+            prefix,
+            custom_id: custom_id.into(),
+            name: Some(name),
+            key,
+            data,
+            options,
+            timestamp: integer(timestamp).ok(),
+            has_children: false,
+        })
     }
 }
 

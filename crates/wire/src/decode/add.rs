@@ -21,6 +21,10 @@ use std::sync::Arc;
 
 const NIL: &[u8] = &[0xc0];
 
+/// The first sentence is Conveyor's. bunqueue's clients drop `hash` and `key`, so the user may well have passed one.
+pub const MISSING_KEY: &str = "Deduplication requires either hash: true or a custom key. With a bunqueue client, pass \
+    deduplication: { id }, or set a rule on the queue to deduplicate by payload";
+
 /// 2^64. A float up to this value may be a rounded 64-bit ID. A larger one is hashed as an ordinary RFC 8785 number.
 const ROUNDED_ID_MAX: f64 = 18_446_744_073_709_551_616.0;
 
@@ -266,10 +270,7 @@ pub fn dedup(
         None => match fallback {
             Some(key) => (Arc::from(key), false),
             None => {
-                return Err(DecodeError::in_field(
-                    "dedup.key",
-                    "Deduplication requires either hash: true or a custom key",
-                ));
+                return Err(DecodeError::in_field("dedup.key", MISSING_KEY));
             }
         },
     };

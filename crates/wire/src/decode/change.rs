@@ -25,7 +25,11 @@ pub fn update(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
     if let Some(raw) = data {
         names::check_payload(raw)?;
     }
-    engine(Command::Job(JobCommand::Update { id, data: data.map(names::payload) }))
+    let data = data.map(names::payload);
+    if fields.is_set("failed")? {
+        return engine(Command::Job(JobCommand::UpdateFailed { id, data }));
+    }
+    engine(Command::Job(JobCommand::Update { id, data }))
 }
 
 pub fn change_priority(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {

@@ -24,6 +24,8 @@ mod unreadable;
 mod webhook;
 mod work;
 
+pub use add::MISSING_KEY;
+
 use crate::msgpack::Value;
 use crate::request::{DecodeError, Decoded, ReqId, Request};
 use fields::Fields;

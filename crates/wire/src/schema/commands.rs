@@ -79,7 +79,7 @@ fn jobs() -> Rows {
         ("ChangeDelay MoveToDelayed", vec![job_id(), number(n::DELAY).required(), text("token")]),
         ("ChangePriority", vec![job_id(), number(n::NEW_PRIORITY), flag("lifo")]),
         ("Progress", vec![job_id(), number(n::PROGRESS).required(), text("message")]),
-        ("Update", vec![job_id(), field("data", Kind::Any)]),
+        ("Update", vec![job_id(), field("data", Kind::Any), flag("failed")]),
         ("UpdateParent", vec![id("childId").required(), id("parentId").required()]),
         ("WaitJob", vec![job_id(), number(n::WAIT_TIMEOUT)]),
         ("AddLog", vec![job_id(), text("message").required(), text("level")]),

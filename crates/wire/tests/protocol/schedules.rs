@@ -87,10 +87,7 @@ fn a_schedule_that_cannot_run_is_not_stored() {
             "Invalid cron expression: unknown time zone 'Nowhere/City'",
         ),
         (json!({"repeatEvery": 5, "jobName": ""}), "Job name must be a non-empty string of at most 256 characters"),
-        (
-            json!({"repeatEvery": 5, "preventOverlap": false, "dedup": {"ttl": 5}}),
-            "Deduplication requires either hash: true or a custom key",
-        ),
+        (json!({"repeatEvery": 5, "preventOverlap": false, "dedup": {"ttl": 5}}), onceover_wire::MISSING_KEY),
         (json!({"repeatEvery": 5, "jobOptions": {"maxAttempts": "x"}}), "jobOptions.maxAttempts must be a number"),
         (json!({"repeatEvery": 5, "jobOptions": {"timeout": -1}}), "jobOptions.timeout must be at least 0"),
         (json!({"repeatEvery": 5, "jobOptions": {"backoff": "x"}}), "jobOptions.backoff must be a number"),

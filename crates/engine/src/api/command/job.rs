@@ -22,6 +22,11 @@ pub enum JobCommand {
         id: JobId,
         data: Option<Payload>,
     },
+    /// `Update` with `failed`, which applies only to a failed job.
+    UpdateFailed {
+        id: JobId,
+        data: Option<Payload>,
+    },
     ChangePriority {
         id: JobId,
         /// Has the same range as in an add, which depends on whether the job has a group.
@@ -69,7 +74,7 @@ pub enum JobCommand {
     RemoveJob {
         id: JobId,
     },
-    /// The UI's Edit action. Applies only if the job is waiting to run and still has the payload that the user saw.
+    /// The UI's Edit action. Applies only if the job is waiting to run or has failed, and still has the payload that the user saw.
     EditData {
         id: JobId,
         /// The expected generation.
