@@ -25,8 +25,16 @@ async function close(queue) {
   if (queue.subscriberInitialized) queue.eclient.disconnect();
 }
 
+/** Replaces a client's connection. Its active jobs keep their locks, as after a crash. */
+exports.reconnect = client =>
+  new Promise(resolve => {
+    client.once('ready', resolve);
+    client.disconnect(true);
+  });
+
 const ACTIONS = {
   open: async () => null,
+  reconnect: queue => exports.reconnect(queue.client),
   /** Adds with a key, and returns whether that created a job. */
   add: async (queue, { key }) => {
     const job = await queue.add('ship', { order: 43 }, { debounce: { id: key } });

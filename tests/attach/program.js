@@ -5,12 +5,13 @@
 
 const readline = require('node:readline');
 const Redis = require('./npm/node_modules/ioredis');
-const { runBull } = require('./bull.js');
+const { reconnect, runBull } = require('./bull.js');
 const { randomAdds } = require('./random.js');
 
 const HOUR = 3_600_000;
 const redisOptions = { maxRetriesPerRequest: null, password: decodeURIComponent(new URL(process.argv[2]).password) };
 const redis = process.argv[3] === '--cluster' ? new Redis.Cluster([process.argv[2]], { redisOptions }) : new Redis(process.argv[2], redisOptions);
+redis.setMaxListeners(0);
 const queues = new Map();
 
 /** Opened once: that alone writes into Redis. */
@@ -21,11 +22,11 @@ async function queueOf({ bullmq, prefix, queue }) {
     const options = { connection: redis, prefix, streams: { events: { maxLen: 1_000_000 } } };
     const worker = new Worker(queue, null, { ...options, autorun: false, lockDuration: HOUR });
     queues.set(name, Object.assign(new Queue(queue, options), { worker }));
+    const opened = queues.get(name);
+    await (opened.getVersion?.() ?? opened.waitUntilReady());
+    await worker.waitUntilReady();
   }
-  const found = queues.get(name);
-  await (found.getVersion?.() ?? found.waitUntilReady());
-  await found.worker.waitUntilReady();
-  return found;
+  return queues.get(name);
 }
 
 const ACTIONS = {
@@ -104,6 +105,14 @@ const ACTIONS = {
     await flows.close();
     return job.id;
   },
+  /** Adds a flow, and returns the IDs of all its jobs, parents first. */
+  flowIds: async (queue, { bullmq, prefix, tree }) => {
+    const { FlowProducer } = require(`./npm/node_modules/${bullmq}`);
+    queue.flows ??= new FlowProducer({ connection: redis, prefix });
+    const ids = ({ job, children = [] }) => [job.id, ...children.flatMap(ids)];
+    return ids(await queue.flows.add(tree));
+  },
+  reconnect: () => reconnect(redis),
   limit: async (queue, { concurrency, rate, duration }) => {
     await queue.setGlobalConcurrency(concurrency);
     await queue.setGlobalRateLimit(rate, duration);
@@ -128,7 +137,8 @@ const ACTIONS = {
     while (await queue.getJobCountByTypes('wait', 'active', 'prioritized')) await new Promise(done => setTimeout(done, 20));
     await worker.close();
   },
-  schedule: async (queue, { id, repeat }) => (await queue.upsertJobScheduler(id, repeat, { name: 'nightly', data: { all: true } })).id,
+  schedule: async (queue, { id, repeat, template = { name: 'nightly', data: { all: true } } }) =>
+    (await queue.upsertJobScheduler(id, repeat, template)).id,
   /** Many adds of both versions, and what became of each. */
   random: async (_, { prefix, queue, seed, count }) => {
     const both = [await queueOf({ bullmq: 'bullmq5', prefix, queue }), await queueOf({ bullmq: 'bullmq6', prefix, queue })];

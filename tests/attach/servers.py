@@ -198,6 +198,8 @@ class Program:
         self.process.stdin.write(json.dumps({"do": do, "bullmq": bullmq, "prefix": prefix, "queue": queue, **more}) + "\n")
         self.process.stdin.flush()
         line = self.process.stdout.readline()
+        if not line:
+            self.process.wait(PATIENCE_S)
         assert line, f"the program ended over {do} in {queue}"
         return json.loads(line)
 
