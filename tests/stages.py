@@ -129,7 +129,7 @@ EXTENDED = [
         "tests/browser/test_browser.py", "tests/attach/test_window.py", "tests/conformance/test_server_identity.py",
     ]]),
     Stage("ordering", "Responses and row IDs do not depend on which request or queue came first",
-          files("conformance", "first_request") + files("attach", "queue_identity") + files("browser", "late_responses")),
+          files("conformance", "first_request") + files("attach", "queue_identity namesakes") + files("browser", "late_responses")),
     Stage("sentences", "Every decision has an explanation", files("browser", "sentences")),
     Stage("keyboard", "The UI is fully usable with a keyboard", files("browser", "keyboard")),
     Stage("markup", "The UI never renders client-supplied text as HTML", files("browser", "markup")),

@@ -96,12 +96,9 @@ def test_without_exec(redis, bullmq):
 
 
 def test_same_name_under_two_prefixes(redis, bullmq):
-    """a lookup that finds nothing under the default prefix names the other queue"""
+    """a change that finds nothing under the default prefix names the other queue"""
     bullmq.ask("add", "bullmq5", "bull", "orders", key="other")
     bullmq.ask("add", "bullmq5", "shop", "orders", key="cart")
-    [answer] = rows("why", redis.url, "--queue", "orders", "cart")
-    same((answer["prefix"], answer["blocked"]), ("bull", False))
-    contains(answer["explanation"], "`shop:orders`")
     for command in ("release", "remove", "replay"):
         code, _, message = onceoverd(command, redis.url, "--queue", "orders", "cart", "--yes")
         same(code, 3)

@@ -1,7 +1,7 @@
 //! Retries, promotes and removes jobs.
 
 use crate::report::stop_note;
-use crate::{ActionError, Report, queue_name, redis_name};
+use crate::{ActionError, Report, redis_name};
 use onceover_backend::{
     Backend, ChangeJobs, Error, Guarded, Job, JobAction, JobChange, JobDetail, JobLinks, JobState, Outcome, Plan,
     Refusal, Selection, System,
@@ -27,7 +27,7 @@ pub async fn find(backend: &dyn Backend, queue: &str, id: &str) -> Result<JobDet
     }
 }
 
-/// Says that a queue has no such job, and names any other queues with the same name or explains a shortened ID.
+/// Says that a queue has no such job, and explains a shortened ID.
 pub async fn not_found(backend: &dyn Backend, queue: &str, id: &str) -> String {
     let message = format!("Job {} was not found in {}.", visible(id), visible(queue));
     match words::short_id_digits(id).filter(|_| backend.system() == System::Onceover) {
@@ -35,10 +35,7 @@ pub async fn not_found(backend: &dyn Backend, queue: &str, id: &str) -> String {
             "{message} This looks like a shortened ID. To get the full ID, search the queue for these digits, for example with \
              `onceoverd jobs --find {digits}`."
         ),
-        None => {
-            let message = redis_name::with_suggestion(backend, queue, id, message).await;
-            queue_name::with_other_prefixes(backend, queue, message).await
-        }
+        None => redis_name::with_suggestion(backend, queue, id, message).await,
     }
 }
 

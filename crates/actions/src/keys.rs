@@ -1,6 +1,6 @@
 //! Releases and restores deduplication keys.
 
-use crate::{ActionError, Report, queue_name, redis_name};
+use crate::{ActionError, Report, redis_name};
 use onceover_backend::{
     Backend, Capabilities, Capability, Consequence, Error, Guarded, JobAction, JobChange, JobState, Key, KeyKind, Plan,
     ReleaseKeys, RestoreKeys, Verdict,
@@ -46,7 +46,7 @@ pub async fn find(
         // The key is free either way, so a failed lookup only shortens the message.
         let Ok(Some(job_id)) = backend.job_id(queue, name).await else {
             let not_held = redis_name::with_suggestion(backend, queue, name, not_held).await;
-            return Err(ActionError::Refused(queue_name::with_other_prefixes(backend, queue, not_held).await));
+            return Err(ActionError::Refused(not_held));
         };
         let (holder, fix) = (key::holder(&job_id), removal_advice(backend, address, &job_id).await);
         return Err(ActionError::Refused(format!(

@@ -1,6 +1,6 @@
 //! Checks a queue name that a user typed, so that a misspelled name is an error instead of an empty result.
 
-use onceover_backend::{Backend, Error, ErrorKind, QueueIdentity, QueueName, System};
+use onceover_backend::{Backend, Error, ErrorKind, QueueIdentity, QueueName};
 use onceover_explain::text::words::code;
 
 const SUGGESTIONS_MAX: usize = 3;
@@ -60,28 +60,6 @@ async fn with_other_data(backend: &dyn Backend, message: String) -> String {
         Ok(Some(other)) => format!("{message} {other}"),
         _ => message,
     }
-}
-
-/// Appends a note to `message` if several prefixes have a queue with this name, because only one of them was read. Call it when a
-/// lookup in that queue has found nothing. The search takes limited time, and adds no note if it fails.
-pub async fn with_other_prefixes(backend: &dyn Backend, queue: &str, message: String) -> String {
-    if backend.system() != System::BullMq || queue.contains(':') {
-        return message;
-    }
-    let known = backend.known_queues().await.unwrap_or_default();
-    let mut names: Vec<String> =
-        known.iter().filter(|known| known.name == queue).map(|known| code(&known.to_string())).collect();
-    if names.len() < 2 {
-        return message;
-    }
-    names.sort();
-    names.truncate(SUGGESTIONS_MAX);
-    format!(
-        "{message} More than one queue is named {}, including {}. Only the one with the default prefix was checked. To check \
-         another, use its full name.",
-        code(queue),
-        names.join(" and ")
-    )
 }
 
 /// Names the queues that `typed` is probably a misspelling of, closest first. Returns `None` if it is the name of a queue.

@@ -25,6 +25,8 @@ pub const BROKER_TIMEOUT: Duration = Duration::from_secs(30);
 pub const RATE_LIMIT_WAIT: Duration = Duration::from_secs(90);
 /// Time for one call to a backend, which can take many round trips and wait for a rate limit more than once.
 pub const CALL_TIMEOUT: Duration = Duration::from_secs(300);
+/// Time spent looking for a queue name under other prefixes, if the default prefix has it.
+pub const PREFIX_SEARCH_TIME: Duration = Duration::from_secs(3);
 /// Time spent looking for queues with a name similar to a misspelled one.
 pub const SUGGESTION_TIME: Duration = Duration::from_secs(3);
 

@@ -1,6 +1,7 @@
 //! The wrapper around every open backend. It enforces the rules that can be checked from outside, so a backend cannot forget them.
 
 use crate::budget::{CALL_TIMEOUT, LARGE_BYTES, PREVIEW_BYTES, ROUND_TRIP_BYTES};
+use crate::other_libraries::Libraries;
 use crate::pages::Failing;
 use crate::record::JobEnd;
 use crate::tally::ChangeCounter;
@@ -223,6 +224,14 @@ impl Backend for Guarded {
     async fn explain_empty(&self, queue: Option<&str>) -> Result<String> {
         self.capabilities().require(Capability::Keys)?;
         self.read(self.backend.explain_empty(queue)).await
+    }
+
+    fn queues_named(&self, name: &str) -> Box<dyn Pages<QueueName>> {
+        self.list(None, || self.backend.queues_named(name), |_| {})
+    }
+
+    async fn other_libraries(&self) -> Result<Libraries> {
+        self.read(self.backend.other_libraries()).await
     }
 
     async fn other_data(&self) -> Result<Option<String>> {

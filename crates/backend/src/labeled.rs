@@ -1,6 +1,7 @@
 //! Gives the queues of one Redis database the names that they have on an Onceover broker, such as `mail@bullmq-3`. Rows, messages and
 //! suggested commands then cannot be mistaken for those of a namesake.
 
+use crate::other_libraries::Libraries;
 use crate::record::JobEnd;
 use crate::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, CleanBatch, Cleaned, Cleanup, Guarded, IdentityCheck,
@@ -186,6 +187,10 @@ impl Backend for Labeled {
 
     async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>> {
         Ok(self.inner.refresh_keys(&unlabeled(keys)).await?.labeled(self.system))
+    }
+
+    async fn other_libraries(&self) -> Result<Libraries> {
+        self.inner.other_libraries().await
     }
 
     async fn other_data(&self) -> Result<Option<String>> {

@@ -45,6 +45,7 @@ mod key_health;
 mod labeled;
 mod list_cursor;
 mod loss;
+pub mod other_libraries;
 mod pages;
 mod plan;
 mod prediction;
@@ -93,6 +94,7 @@ pub use plan::{
 pub use prediction::{KeyOwner, Prediction, decide_duplicate};
 pub use queue::{
     Limits, MinuteCount, Queue, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause, Throttle,
+    WorkerConnection,
 };
 pub use queue_health::{Gap, MAX_WAIT_MS, QueueHealth, QueueStatus, WORKER_RESTART_MS};
 pub use queue_identity::{NameMatch, Namesakes, QueueIdentity, QueueName, QueueSystem, resolve_queue};
@@ -229,6 +231,16 @@ pub trait Backend: Send + Sync {
     /// Explains an empty key list, for example a wrong database number.
     async fn explain_empty(&self, _queue: Option<&str>) -> Result<String> {
         Ok("No keys are held.".to_owned())
+    }
+
+    /// Lists the queues that have this name under any prefix, starting with the default one. A queue can be listed more than once.
+    fn queues_named(&self, _name: &str) -> Box<dyn Pages<QueueName>> {
+        Box::new(Failing(Error::new(ErrorKind::InvalidInput, "This server has no queue prefixes.")))
+    }
+
+    /// Returns the other job libraries that a sample of the server's data shows.
+    async fn other_libraries(&self) -> Result<other_libraries::Libraries> {
+        Ok(other_libraries::Libraries::new())
     }
 
     /// Describes what the server holds besides the queues that can be listed, for a user who has found none.

@@ -1,6 +1,6 @@
 //! Queues and schedules.
 
-use crate::{JobState, Omission, Page, Pages, QueueName, Result, Timing, async_trait};
+use crate::{Instant, JobState, Omission, Page, Pages, QueueName, Result, Timing, async_trait};
 use std::collections::BTreeMap;
 
 /// The current state of a queue.
@@ -20,12 +20,39 @@ pub struct Queue {
     pub troubled_schedules: Vec<(String, ScheduleState)>,
     /// Connected workers; `None` if the server does not report them.
     pub workers: Option<u64>,
+    /// Those of the workers whose connection a Redis server has reported, oldest first.
+    pub worker_connections: Vec<WorkerConnection>,
     /// Whether `workers` is unknown only because clients can pull jobs without registering.
     pub has_no_registered_worker: bool,
     /// The library that last wrote to the queue, such as `BullMQ 5.81.6`.
     pub written_by: Option<String>,
     pub limits: Limits,
     pub timing: Timing,
+}
+
+/// The connection on which a worker waits for jobs.
+#[derive(Clone, Debug, Eq)]
+pub struct WorkerConnection {
+    /// The host and port as the server sees them, which may be those of a proxy.
+    pub address: String,
+    /// The worker's `name` option.
+    pub name: Option<String>,
+    /// The connection's age in seconds, and when that was read.
+    pub age: Option<(u64, Instant)>,
+}
+
+impl WorkerConnection {
+    pub fn age_ms(&self) -> Option<i64> {
+        let (seconds, read_at) = self.age?;
+        i64::try_from(seconds.checked_add(read_at.elapsed().as_secs())?.checked_mul(1_000)?).ok()
+    }
+}
+
+/// Ignores the age, so that a queue does not count as changed each time that it is read.
+impl PartialEq for WorkerConnection {
+    fn eq(&self, other: &WorkerConnection) -> bool {
+        self.address == other.address && self.name == other.name
+    }
 }
 
 /// The limits on starting a queue's jobs, as far as the server reports them.

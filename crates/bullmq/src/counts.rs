@@ -150,7 +150,7 @@ pub async fn read(conn: &Connection, queues: &[Keyspace], workers: &Workers) -> 
     let mut queues: Vec<Queue> = readings.iter().map(|reading| reading.queue.clone()).collect();
     bull::complete_queues(conn, &mut queues).await?;
     for (reading, queue) in readings.iter_mut().zip(queues) {
-        reading.queue = Queue { workers: workers.of(&queue), ..queue };
+        reading.queue = Queue { workers: workers.of(&queue), worker_connections: workers.connections(&queue), ..queue };
     }
     Ok(readings)
 }

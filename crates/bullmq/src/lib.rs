@@ -54,6 +54,7 @@ mod lookup;
 mod metrics;
 mod mistyped;
 mod monitor;
+mod namesakes;
 mod old_jobs;
 mod other_data;
 mod owners;
@@ -99,6 +100,7 @@ use crate::connection::Connection;
 use crate::discovery::Discovery;
 use crate::mistyped::reporting;
 use crate::servers::Servers;
+use onceover_backend::other_libraries::Libraries;
 use onceover_backend::record::JobEnd;
 use onceover_backend::{
     Add, AddResult, AddTarget, AddsMode, Backend, BoxFuture, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
@@ -330,6 +332,14 @@ impl Backend for BullMq {
 
     async fn add_target(&self, queue: &str) -> Result<AddTarget, Error> {
         add::target(&self.servers, queue).await
+    }
+
+    fn queues_named(&self, name: &str) -> Box<dyn Pages<QueueName>> {
+        Box::new(namesakes::NameScan::new(&self.servers, name))
+    }
+
+    async fn other_libraries(&self) -> Result<Libraries, Error> {
+        other_data::libraries(&self.servers).await
     }
 
     async fn other_data(&self) -> Result<Option<String>, Error> {

@@ -2,69 +2,79 @@
 
 use crate::connection::Connection;
 use crate::flavor;
-use crate::keyspace::{DEFAULT_PREFIX, parse_dedup_key};
+use crate::keyspace::{DEFAULT_PREFIX, candidate_bases, parse_dedup_key};
 use crate::scan::Scanner;
 use crate::servers::Servers;
 use crate::value::text;
 use onceover_backend::Error;
+use onceover_backend::other_libraries::{self, Libraries, library_of};
 use redis::cmd;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The Redis keys whose names are read on each server.
 const SAMPLE_SIZE: u64 = 20_000;
 /// The queues that are checked for leftover keys.
 const BASES_MAX: usize = 100;
+/// The keys of each library that are checked for belonging to a BullMQ or Bull queue instead.
+const SUSPECTS_MAX: usize = 20;
 
-/// The Redis key names of other job libraries. `*` matches any text.
-const LIBRARIES: [(&str, &[&str]); 11] = [
-    ("Asynq", &["asynq:*"]),
-    ("Bee-Queue", &["bq:*:id", "bq:*:jobs"]),
-    ("Celery", &["*_kombu.binding.*", "*celery-task-meta-*", "celery", "unacked_index", "qo_*"]),
-    ("Conveyor", &["conveyor:*", "{conveyor*"]),
-    ("Dramatiq", &["dramatiq:*"]),
-    ("GroupMQ", &["groupmq:*"]),
-    (
-        "Laravel",
-        &[
-            "*laravel_unique_job*",
-            "*laravel-queue-overlap*",
-            "*horizon:*",
-            "queues:*",
-            "*database*queues:*",
-            "*queues:*:notify",
-        ],
-    ),
-    ("Resque", &["resque:*"]),
-    ("RQ", &["rq:*"]),
-    ("Sidekiq", &["queues", "queue:default", "stat:processed*", "sidekiq*", "uniquejobs:*"]),
-    ("arq", &["arq:*"]),
-];
+/// What the names of some Redis keys show.
+#[derive(Default)]
+struct Sample {
+    libraries: Libraries,
+    /// The bases of deduplication keys under the default prefix.
+    bases: BTreeSet<String>,
+}
+
+async fn sample(conn: &Connection) -> Result<Sample, Error> {
+    let mut scanner = Scanner::new(conn.clone(), "*".to_owned());
+    let mut sample = Sample::default();
+    let mut suspects: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    while scanner.scanned < SAMPLE_SIZE
+        && let Some(names) = scanner.next().await?
+    {
+        for name in names {
+            if let Some(library) = library_of(&name) {
+                let names = suspects.entry(library).or_default();
+                names.push(name);
+                names.truncate(SUSPECTS_MAX);
+            } else if name.split(':').next() == Some(DEFAULT_PREFIX) && sample.bases.len() < BASES_MAX {
+                sample.bases.extend(parse_dedup_key(&name).next().map(|(base, _)| base.to_owned()));
+            }
+        }
+    }
+    for (library, names) in suspects {
+        let bases: BTreeSet<&str> = names.iter().flat_map(|name| candidate_bases(name)).collect();
+        let queues = flavor::queues(conn, &Vec::from_iter(bases)).await?;
+        if names.iter().any(|name| !queues.iter().any(|queue| name.starts_with(&queue.key("")))) {
+            sample.libraries.insert(library);
+        }
+    }
+    Ok(sample)
+}
+
+pub async fn libraries(servers: &Servers) -> Result<Libraries, Error> {
+    let mut libraries = Libraries::new();
+    for conn in servers.all().await? {
+        libraries.extend(sample(&conn).await?.libraries);
+    }
+    Ok(libraries)
+}
 
 /// Returns sentences about other libraries, the keys of deleted queues, and other databases.
 pub async fn describe(servers: &Servers) -> Result<Option<String>, Error> {
-    let (conns, mut libraries, mut deleted) = (servers.all().await?, BTreeSet::new(), None);
+    let conns = servers.all().await?;
+    let mut libraries = Libraries::new();
+    let mut deleted = None;
     for conn in &conns {
-        let (mut scanner, mut bases) = (Scanner::new(conn.clone(), "*".to_owned()), BTreeSet::new());
-        while scanner.scanned < SAMPLE_SIZE
-            && let Some(names) = scanner.next().await?
-        {
-            for name in &names {
-                if name.split(':').next() != Some(DEFAULT_PREFIX) {
-                    libraries.extend(library_of(name));
-                } else if bases.len() < BASES_MAX {
-                    bases.extend(parse_dedup_key(name).next().map(|(base, _)| base.to_owned()));
-                }
-            }
-        }
-        let bases: Vec<&str> = bases.iter().map(String::as_str).collect();
+        let sample = sample(conn).await?;
+        libraries.extend(sample.libraries);
+        let bases: Vec<&str> = sample.bases.iter().map(String::as_str).collect();
         let found = flavor::detect(conn, &bases).await?;
         deleted = deleted
             .or(found.iter().position(|kind| *kind == flavor::Detection::Other).map(|index| bases[index].to_owned()));
     }
-    let mut sentences: Vec<String> = libraries
-        .iter()
-        .map(|name| format!("This database has {name} keys, which Onceover does not inspect."))
-        .collect();
+    let mut sentences = Vec::from_iter(other_libraries::note(&libraries));
     sentences.extend(deleted.map(|base| format!(
         "Deduplication keys of `{base}` have outlived their queue, as they can after `obliterate()`. They still block adds."
     )));
@@ -72,20 +82,6 @@ pub async fn describe(servers: &Servers) -> Result<Option<String>, Error> {
         sentences.extend(other_databases(conn).await?);
     }
     Ok((!sentences.is_empty()).then(|| sentences.join(" ")))
-}
-
-fn library_of(name: &str) -> Option<&'static str> {
-    LIBRARIES
-        .iter()
-        .find(|(_, patterns)| patterns.iter().any(|pattern| matches(pattern, name)))
-        .map(|(library, _)| *library)
-}
-
-fn matches(pattern: &str, name: &str) -> bool {
-    let Some((start, rest)) = pattern.split_once('*') else { return pattern == name };
-    let (middle, end) = rest.rsplit_once('*').unwrap_or(("", rest));
-    let inner = name.strip_prefix(start).and_then(|name| name.strip_suffix(end));
-    inner.and_then(|inner| middle.split('*').try_fold(inner, |left, part| Some(left.split_once(part)?.1))).is_some()
 }
 
 async fn other_databases(conn: &Connection) -> Result<Option<String>, Error> {

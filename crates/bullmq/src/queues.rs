@@ -3,9 +3,9 @@
 use crate::connection::Connection;
 
 use crate::discovery::Discovery;
-use crate::flavor::{self, marked_base};
-use crate::keyspace::{DEFAULT_PREFIX, Keyspace, escape_glob};
-use crate::scan::Scanner;
+use crate::flavor;
+use crate::keyspace::{DEFAULT_PREFIX, Keyspace};
+use crate::namesakes::NameScan;
 use crate::servers::Servers;
 use crate::value::number;
 use crate::workers::Workers;
@@ -74,17 +74,11 @@ pub async fn find(servers: &Servers, queue: &str) -> Result<Option<(Connection, 
     if queue.contains(':') {
         others.push((conn.clone(), exact));
     } else {
-        for conn in servers.all().await? {
-            let mut scanner = Scanner::new(conn.clone(), format!("*:{}:[mi][ed]*", escape_glob(queue)));
-            while let Some(redis_keys) = scanner.next().await? {
-                let bases = redis_keys.iter().filter_map(|key| marked_base(key));
-                let candidates: Vec<&str> = bases.filter(|base| base.rsplit(':').next() == Some(queue)).collect();
-                found.extend(
-                    flavor::queues(&conn, &candidates).await?.into_iter().map(|keyspace| (conn.clone(), keyspace)),
-                );
-                others.extend(candidates.first().map(|base| (conn.clone(), (*base).to_owned())));
-            }
+        let mut scan = NameScan::new(servers, queue);
+        while let Some(queues) = scan.step().await? {
+            found.extend(queues);
         }
+        others = scan.candidates;
     }
     for (conn, base) in others.iter().filter(|_| found.is_empty()) {
         check_access(conn, base).await?;

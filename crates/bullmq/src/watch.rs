@@ -211,15 +211,18 @@ impl QueueWatcher {
         probe::groups(indexes.map(|index| (index, &self.queues[index].conn, &self.queues[index].keyspace)))
     }
 
-    /// Reads the clients of each server again, and reports the queues whose number of workers has changed.
+    /// Reads the clients of each server again, and reports the queues whose workers have changed.
     async fn refresh_workers(&mut self) -> Result<(), Error> {
         self.workers.retain(|(conn, _)| self.queues.iter().any(|queue| queue.conn.is_same(conn)));
         for (conn, workers) in &mut self.workers {
             *workers = Workers::read(conn).await?;
             for queue in self.queues.iter_mut().filter(|queue| queue.conn.is_same(conn)) {
-                let count = queue.reading.as_ref().and_then(|reading| workers.of(&reading.queue));
-                if let Some(reading) = queue.reading.as_mut().filter(|reading| reading.queue.workers != count) {
+                let Some(reading) = &mut queue.reading else { continue };
+                let count = workers.of(&reading.queue);
+                let connections = workers.connections(&reading.queue);
+                if reading.queue.workers != count || reading.queue.worker_connections != connections {
                     reading.queue.workers = count;
+                    reading.queue.worker_connections = connections;
                     self.updates.extend(queue.update());
                 }
             }

@@ -1,4 +1,4 @@
-//! Counts a queue's workers by the names that they give their Redis connections.
+//! Finds a queue's workers by the names that they give their Redis connections.
 
 use crate::connection::Connection;
 use crate::error;
@@ -7,8 +7,9 @@ use crate::replica::Role;
 use crate::value::{list, number, text};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use onceover_backend::{Error, Queue, System};
+use onceover_backend::{Error, Instant, Queue, System, WorkerConnection};
 use redis::cmd;
+use std::cmp::Reverse;
 use std::collections::HashMap;
 
 /// Maximum number of clients for which `CLIENT LIST` is sent, which then takes about 1ms.
@@ -24,18 +25,20 @@ const FETCHING_COMMANDS: [&str; 3] = ["brpoplpush", "bzpopmin", "client"];
 pub struct Workers(Option<HashMap<String, Named>>);
 
 /// The connections with one name.
-#[derive(Clone, Copy, Default)]
+#[derive(Default)]
 struct Named {
     all: u64,
     /// Those that wait for jobs, or have only been given their name.
     fetching: u64,
     /// The subscribers of the queue's `delayed` channel, if they were counted. Only Bull's workers subscribe to it.
     delay_listeners: Option<u64>,
+    /// Each connection that has an address, and whether it is fetching.
+    connections: Vec<(WorkerConnection, bool)>,
 }
 
 impl Named {
     /// Bull 4 names one connection of each worker. Bull 3 names other connections too, including those of producers.
-    fn bull_workers(self) -> Option<u64> {
+    fn bull_workers(&self) -> Option<u64> {
         if self.all == self.fetching {
             return Some(self.fetching);
         }
@@ -65,19 +68,44 @@ impl Workers {
 
     /// Returns the number of a queue's workers, if it is known.
     pub fn of(&self, queue: &Queue) -> Option<u64> {
-        self.count(&Keyspace::from(&queue.name), queue.written_by.as_deref() == Some(System::Bull.name()))
+        self.count(&Keyspace::from(&queue.name), is_bull(queue))
+    }
+
+    /// Returns one connection for each of a queue's workers that can be told from a producer, oldest first.
+    pub fn connections(&self, queue: &Queue) -> Vec<WorkerConnection> {
+        let Some(names) = &self.0 else { return Vec::new() };
+        let keyspace = Keyspace::from(&queue.name);
+        let mut found = Vec::new();
+        if let Some(python) = names.get(keyspace.base()) {
+            found.extend(&python.connections);
+            found.sort_by_key(|(_, is_fetching)| !is_fetching);
+            found.truncate(python.all.div_ceil(PYTHON_CONNECTIONS) as usize);
+        }
+        for named in node_names(keyspace.base()).filter_map(|name| names.get(&name)) {
+            found.extend(named.connections.iter().filter(|(_, is_fetching)| *is_fetching || !is_bull(queue)));
+        }
+        found.sort_by_key(|(connection, _)| Reverse(connection.age.map(|(seconds, _)| seconds)));
+        found.into_iter().map(|(connection, _)| connection.clone()).collect()
     }
 
     fn count(&self, keyspace: &Keyspace, is_bull: bool) -> Option<u64> {
-        let (names, base) = (self.0.as_ref()?, keyspace.base());
-        // Node.js encodes the queue name in Base64, and Python does not. Any colon could be the one before the name.
-        let encoded = |(colon, _)| format!("{}:{}", &base[..colon], STANDARD.encode(&base[colon + 1..]));
-        let mut workers = names.get(base).map_or(0, |python| python.all.div_ceil(PYTHON_CONNECTIONS));
-        for named in base.match_indices(':').map(encoded).filter_map(|name| names.get(&name)) {
+        let names = self.0.as_ref()?;
+        let mut workers = names.get(keyspace.base()).map_or(0, |python| python.all.div_ceil(PYTHON_CONNECTIONS));
+        for named in node_names(keyspace.base()).filter_map(|name| names.get(&name)) {
             workers += if is_bull { named.bull_workers()? } else { named.all };
         }
         Some(workers)
     }
+}
+
+fn is_bull(queue: &Queue) -> bool {
+    queue.written_by.as_deref() == Some(System::Bull.name())
+}
+
+/// Returns the connection names that Node.js workers can have. Unlike Python, they encode the queue name in Base64, and any colon could
+/// be the one before that name.
+fn node_names(base: &str) -> impl Iterator<Item = String> {
+    base.match_indices(':').map(|(colon, _)| format!("{}:{}", &base[..colon], STANDARD.encode(&base[colon + 1..])))
 }
 
 /// Sends one command if any named connection does not fetch jobs, as with Bull 3.
@@ -118,7 +146,16 @@ fn count_names(clients: &str, database: i64) -> HashMap<String, Named> {
         let named = counts.entry(name[..end].to_owned()).or_default();
         let command = field(line, "cmd=").and_then(|command| command.split('|').next());
         named.all += 1;
-        named.fetching += u64::from(command.is_none_or(|command| FETCHING_COMMANDS.contains(&command)));
+        let is_fetching = command.is_none_or(|command| FETCHING_COMMANDS.contains(&command));
+        named.fetching += u64::from(is_fetching);
+        if let Some(address) = field(line, "addr=") {
+            let connection = WorkerConnection {
+                address: address.to_owned(),
+                name: name[end..].strip_prefix(":w:").map(str::to_owned),
+                age: field(line, "age=").and_then(|age| Some((age.parse().ok()?, Instant::now()))),
+            };
+            named.connections.push((connection, is_fetching));
+        }
     }
     counts
 }

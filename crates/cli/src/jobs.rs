@@ -171,9 +171,10 @@ pub async fn queues_with_job(server: &AllQueues, queue: &str, id: &str) -> Resul
 
 /// Prints the job with this ID in each queue with this name. Scripts expect one object, so JSON has only the first.
 pub async fn show(server: &AllQueues, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
+    let queues = queues_with_job(server, queue, id).await?;
     server.hidden_note(Some(queue)).inspect(|hidden| terminal::warn(hidden));
     let mut code = 0;
-    for (index, NamedQueue { backend, queue }) in queues_with_job(server, queue, id).await?.iter().enumerate() {
+    for (index, NamedQueue { backend, queue }) in queues.iter().enumerate() {
         if index > 0 {
             note(format!("\n{} also has a job with this ID.", visible(queue)));
         }

@@ -19,6 +19,7 @@ mod release;
 mod rule;
 mod search;
 mod why;
+mod workers;
 
 pub use generate::generate;
 
@@ -119,7 +120,12 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
         }
         Operation::Change(mut options) => change::change(&select(&mut options.queue).await?, &address, &options).await,
         Operation::Replay(mut options) => add::replay(&select(&mut options.queue).await?, options).await,
-        Operation::Check(options) => check::command::run(&connect().await?, &address, &options).await,
+        Operation::Check(options) => {
+            check::command::run(&connect().await?.searching_all_prefixes(), &address, &options).await
+        }
+        Operation::Queues(options) if options.check => {
+            queues::list(&connect().await?.searching_all_prefixes(), &address, &options).await
+        }
         Operation::Queues(options) => queues::list(&connect().await?, &address, &options).await,
         Operation::Add(mut options, job) => add::add(&select(&mut options.queue).await?, &options, job).await,
         Operation::SetPaused(mut options, is_paused) => {

@@ -2,7 +2,7 @@
 
 use crate::{FAILURE, progress, scan_progress};
 use onceover_actions::queue_name;
-use onceover_backend::{Backend, Error, Omission, Page, Pages, System};
+use onceover_backend::{Backend, Error, Omission, Page, Pages, System, other_libraries};
 use onceover_explain::text::content::{incomplete_note, undecided_note};
 
 /// Returns whether a row matches, or `None` if that depends on an unknown value.
@@ -93,6 +93,14 @@ impl<'a, T> Listing<'a, T> {
         }
     }
 
+    /// Names the libraries whose data a list of all queues leaves out. An empty list has them in [`Listing::empty_note`].
+    pub async fn other_libraries_note(&mut self) -> Option<String> {
+        if self.queue.is_some() || self.other_data.is_some() {
+            return None;
+        }
+        other_libraries_note(self.backend).await
+    }
+
     /// Records that the caller stopped reading before the end, for a reason that the user did not ask for.
     pub fn omit(&mut self, omission: Omission) {
         self.own_omissions.push(omission);
@@ -162,6 +170,11 @@ impl<'a, T> Listing<'a, T> {
         };
         !self.omissions().iter().all(is_expected)
     }
+}
+
+/// Ignores a failed read, because the list of queues needs the same commands, and reports their errors.
+pub async fn other_libraries_note(backend: &dyn Backend) -> Option<String> {
+    other_libraries::note(&backend.other_libraries().await.ok()?)
 }
 
 /// Returns [`Backend::other_data`], unless the server has a queue.

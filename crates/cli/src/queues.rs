@@ -2,7 +2,7 @@
 
 use crate::check::{self, Findings};
 use crate::listing::Listing;
-use crate::{note, progress, scan_progress};
+use crate::{note, progress, scan_progress, workers};
 use onceover_args::queue::QueuesOptions;
 use onceover_backend::{
     Backend, Error, Gap, JobState, Omission, Page, Pages, Queue, QueueHealth, QueueStatus, System, async_trait,
@@ -36,12 +36,12 @@ struct WithSchedules {
 impl WithSchedules {
     async fn read_named(&mut self) -> Result<Option<Page<Queue>>, Error> {
         let (Some(name), mut rows) = (self.name.take(), Vec::new()) else { return Ok(None) };
-        self.omissions.extend(self.server.hidden_note(Some(&name)).map(Omission::HiddenQueues));
         for named in self.server.for_read(&name).await? {
             if check::is_in_use(&named.backend, &named.queue).await? {
                 rows.push(named.backend.queue(&named.queue).await?);
             }
         }
+        self.omissions.extend(self.server.hidden_note(Some(&name)).map(Omission::HiddenQueues));
         Ok(Some(Page { rows, scanned: 0, total: None }))
     }
 
@@ -106,6 +106,12 @@ pub async fn list(backend: &AllQueues, address: &ServerUrl, options: &QueuesOpti
             let reason = unknown_workers_reason(backend.system());
             terminal::note_wrapped(format!("? means that the number of workers is unknown. {reason}"));
         }
+        if queue.is_some() {
+            workers::print(&queues);
+        }
+    }
+    if let Some(text) = pages.other_libraries_note().await {
+        note(text);
     }
     let mut found = Findings { is_stuck: false, is_doubtful: false };
     for queue in &queues {
@@ -170,14 +176,18 @@ async fn is_unreliable(server: &AllQueues, queue: &Queue) -> Result<bool, Error>
 /// Returns a queue for `--json` output. Scripts rely on these field names. Unknown values are null.
 fn line(queue: &Queue, health: QueueHealth, now: i64) -> Value {
     let count = |state: JobState| (state.as_str().to_owned(), json!(queue.counts.get(&state)));
-    queue.name.in_json(json!({
+    let mut row = queue.name.in_json(json!({
         "counts": JobState::LISTED.into_iter().map(count).collect::<Map<_, _>>(),
         "paused": queue.is_paused,
         "workers": queue.workers,
         "status": <&str>::from(health.status),
         "stuck": health.is_stuck,
         "reason": describe(queue, health.status, now),
-    }))
+    }));
+    if !queue.worker_connections.is_empty() {
+        row["workerConnections"] = queue.worker_connections.iter().map(workers::to_json).collect();
+    }
+    row
 }
 
 fn cells(queue: &Queue, health: QueueHealth) -> [Text; 9] {

@@ -4,7 +4,7 @@ use crate::adds::time;
 use onceover_actions::queue_name;
 use onceover_actions::why::{Answer, ask, to_json};
 use onceover_args::client::WhyOptions;
-use onceover_backend::{Backend, Error, ErrorKind, QueueSystem, System};
+use onceover_backend::{Backend, Error, ErrorKind, QueueName, QueueSystem, System};
 use onceover_connect::{AllQueues, ServerUrl};
 use onceover_explain::api::view::{Diagnosis, Fix, FixAction, RecentAdd, Why};
 use onceover_explain::text::diagnosis::add_doubts;
@@ -32,13 +32,15 @@ pub async fn ask_all(server: &AllQueues, address: &ServerUrl, queue: &str, text:
 }
 
 async fn ask_listed(server: &AllQueues, address: &ServerUrl, queue: &str, text: &str) -> Result<Vec<Answer>, Error> {
-    let (mut answers, hidden) = (Vec::new(), server.hidden_note(Some(queue)));
+    let queues = server.for_read(queue).await?;
+    let hidden = server.hidden_note(Some(queue));
+    let mut answers = Vec::new();
     if !server.redis_queues(None).is_empty() && QueueSystem::split_typed(queue).0.is_none() {
         // Only the whole server can suggest a queue of the other library.
         queue_name::check(server, queue).await?;
     }
     let logged = server.logged_job_ids(queue).await?;
-    for named in server.for_read(queue).await? {
+    for named in queues {
         let answer = ask(&named.backend, Some(address), &named.queue, text, &logged).await;
         let mut answer = answer.map_err(|error| match &hidden {
             Some(hidden) => Error::new(error.kind, format!("{error} {hidden}")),
@@ -64,10 +66,8 @@ pub async fn run(server: &AllQueues, address: &ServerUrl, options: &WhyOptions) 
     }
     for (index, why) in answers.iter().enumerate() {
         if answers.len() > 1 {
-            terminal::print(Text::styled(
-                Style::Strong,
-                format!("{}Queue {}", if index > 0 { "\n" } else { "" }, why.queue),
-            ));
+            let queue = QueueName { prefix: why.prefix.clone(), name: why.queue.clone() };
+            terminal::print(Text::styled(Style::Strong, format!("{}Queue {queue}", if index > 0 { "\n" } else { "" })));
         }
         for (style, line) in lines(why, recent_lines(why.recent_adds.as_deref().unwrap_or_default())) {
             terminal::print(Text::styled(style, line));

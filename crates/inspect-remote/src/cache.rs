@@ -125,6 +125,7 @@ pub struct Cache {
     pub polling_since: Option<Instant>,
     pub refreshes: crate::refresh_budget::RefreshBudget,
     pub first_read: FirstRead,
+    pub other_libraries: onceover_backend::other_libraries::Libraries,
     outage: Option<Outage>,
     pub keys: KeyTable,
     /// Kept only on the local server, as are the libraries.

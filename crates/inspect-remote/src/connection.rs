@@ -335,6 +335,7 @@ impl Connection {
             alarms,
             alerts,
             ever_connected: true,
+            other_libraries: onceover_backend::other_libraries::note(&cache.other_libraries),
             place: Some(Box::new(view)),
             ..onceover_explain::api::result::placeholder()
         }

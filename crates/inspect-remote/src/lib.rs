@@ -36,6 +36,7 @@ mod log;
 mod new_job;
 mod omissions;
 mod origin;
+mod other_libraries;
 mod poller;
 mod queues;
 mod refresh_budget;

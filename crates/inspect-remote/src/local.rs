@@ -15,6 +15,7 @@ use onceover_broker::observe::scripted::ScriptedAdd;
 use onceover_broker::{BrokerDown, BrokerHandle};
 use onceover_explain::api::view::{ApiError, ApiErrorCode, UndetectedAlert};
 
+use crate::other_libraries::Sampling;
 use onceover_monitoring::alerts::monitor::Check;
 use onceover_monitoring::history::hotspots::Hotspots;
 use std::collections::BTreeSet;
@@ -52,6 +53,7 @@ pub struct LocalReader {
     needs_scan: bool,
     /// Whether so many keys have changed since then that the server could not list them.
     is_scan_outdated: bool,
+    sampling: Sampling,
 }
 
 impl LocalReader {
@@ -63,7 +65,13 @@ impl LocalReader {
         connection.origin = Origin::Local { broker, database };
         connection.cache().names.ids = connection.origin.ids();
         connection.cache().index = Some(KeyIndex::default());
-        LocalReader { connection: Arc::new(connection), scan: None, needs_scan: true, is_scan_outdated: false }
+        LocalReader {
+            connection: Arc::new(connection),
+            scan: None,
+            needs_scan: true,
+            is_scan_outdated: false,
+            sampling: Sampling::default(),
+        }
     }
 
     /// Reads the queues, and the keys that have changed. Returns the number of rows that it read.
@@ -103,6 +111,21 @@ impl LocalReader {
             connection.cache().alerts.set_schedules(schedules);
         }
         Ok(rows)
+    }
+
+    /// Looks for the data of other job libraries, if the changes give a reason to.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    pub async fn find_other_libraries(
+        &mut self,
+        changed: Option<&[Arc<[u8]>]>,
+        key_count: usize,
+    ) -> Result<(), ApiError> {
+        if self.sampling.is_due(changed, key_count, !self.connection.other_libraries().is_empty()) {
+            self.connection.read_other_libraries().await?;
+        }
+        Ok(())
     }
 
     /// Returns whether the keys are incomplete until [`LocalReader::scan_page`] has read them all.

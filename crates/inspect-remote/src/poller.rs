@@ -284,6 +284,10 @@ impl Poller {
                 Some(error.message)
             }
         };
+        if !has_failed && self.last_scan.is_none() {
+            // The keys have been read either way, so a failed sample only loses its note.
+            connection.read_other_libraries().await.ok();
+        }
         connection.cache().end_scan(note);
         connection.refresh_alerts();
         let finished_at = Instant::now();

@@ -10,8 +10,8 @@ use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
 use onceover_explain::api::request::{SchedulesQuery, SchedulesSort};
 use onceover_explain::api::view::{
-    Action, ActionStatus, ApiError, ApiErrorCode, QueueLimits, QueueRow, QueuesView, RateLimit, ScheduleRow,
-    SchedulesView,
+    Action, ActionStatus, ApiError, ApiErrorCode, QueueLimits, QueueRow, QueueWorker, QueuesView, RateLimit,
+    ScheduleRow, SchedulesView,
 };
 use onceover_explain::payload::Needle;
 use onceover_explain::rows::names::Ids;
@@ -41,6 +41,11 @@ pub fn view(connection: &Connection) -> QueuesView {
 fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
     let with_schedules = Queue { troubled_schedules: cache.alerts.troubled_schedules(&queue.name), ..queue.clone() };
     let rate = queue.limits.rate.map(|rate| RateLimit { max: rate.max, duration_ms: rate.duration_ms });
+    let mut workers = Vec::new();
+    for worker in &queue.worker_connections {
+        let connected_at = worker.age_ms().map(|age| cache.now() - age);
+        workers.push(QueueWorker { address: worker.address.clone(), name: worker.name.clone(), connected_at });
+    }
     QueueRow {
         name: cache.names.ids.queue(&queue.name).into_owned(),
         library: cache.libraries.get(&queue.name).map(|system| system.name().to_owned()),
@@ -52,6 +57,7 @@ fn row(cache: &Cache, queue: &Queue, keys: u64) -> QueueRow {
         completed: queue.count(JobState::Completed),
         keys,
         workers: queue.workers.and_then(|workers| u32::try_from(workers).ok()),
+        worker_connections: (!workers.is_empty()).then_some(workers),
         paused: queue.is_paused == Some(true),
         limits: QueueLimits { concurrency: queue.limits.concurrency, rate, ..QueueLimits::default() },
         unknown: unknown_fields(cache, queue),

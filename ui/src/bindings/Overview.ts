@@ -69,6 +69,10 @@ notices: Array<Notice>,
  */
 alarms: Array<Alert>, alerts: AlertSummary, 
 /**
+ * A sentence that names the job libraries whose data the screens leave out.
+ */
+otherLibraries?: string, 
+/**
  * Absent for the local broker.
  */
 place?: ConnectionView, };

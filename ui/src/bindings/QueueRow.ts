@@ -4,6 +4,7 @@ import type { ActiveRule } from "./ActiveRule";
 import type { QueueConfig } from "./QueueConfig";
 import type { QueueLimits } from "./QueueLimits";
 import type { QueueNoteKind } from "./QueueNoteKind";
+import type { QueueWorker } from "./QueueWorker";
 
 export type QueueRow = { name: string, 
 /**
@@ -33,7 +34,11 @@ oldestWaitingAt: number | null,
 /**
  * Absent if the server does not report its workers.
  */
-workers: number | null, paused: boolean, limits: QueueLimits, 
+workers: number | null, 
+/**
+ * Present if the server reports the connection of a BullMQ or Bull worker. Oldest first.
+ */
+workerConnections?: Array<QueueWorker>, paused: boolean, limits: QueueLimits, 
 /**
  * A short warning, such as `no workers`.
  */

@@ -10,6 +10,7 @@
   import { ask, followPulse } from '../lib/live.svelte';
   import QueueDialogs from './QueueDialogs.svelte';
   import { QUEUE_ACTIONS } from './queueActions.svelte';
+  import QueueWorkers from './QueueWorkers.svelte';
   import { rateBesideStatus, rateOf } from './status';
   import StatusBadge from './StatusBadge.svelte';
 
@@ -19,6 +20,7 @@
   const queues = new Detail<Awaited<ReturnType<typeof fetchQueues>>>();
   const fetchQueues = () => ask({ type: 'queues' });
   const row = $derived(queues.value?.rows.find((one) => one.name === queue) ?? null);
+  let showsWorkers = $state(false);
 
   void queues.load(fetchQueues, true);
   followPulse(500, () => void queues.load(fetchQueues, false));
@@ -33,7 +35,11 @@
           >{count(row.active)} of {count(row.limits.concurrency)} active</span
         >{/if}
       {#if rateBesideStatus(row)}<span class="t2">rate limit: {rateOf(row)}</span>{/if}
-      {#if row.workers !== null}<span class="t2">{plural(row.workers, 'worker')}</span>
+      {#if row.workerConnections}
+        <button class="link" type="button" aria-expanded={showsWorkers} onclick={() => (showsWorkers = !showsWorkers)}>
+          {plural(row.workers ?? row.workerConnections.length, 'worker')}
+        </button>
+      {:else if row.workers !== null}<span class="t2">{plural(row.workers, 'worker')}</span>
       {:else}<span class="t3">workers unknown</span>{/if}
       <span class="t2">{row.unknown?.includes('keys') ? 'at least ' : ''}{plural(row.keys, 'key')} held</span>
       {#if row.oldestWaitingAt !== null}<span class="t2"
@@ -43,6 +49,7 @@
     </div>
     <MoreMenu testid="queues" label="Actions for queue {queueText(row.name)}" actions={ACTIONS} {row} />
   </div>
+  {#if showsWorkers && row.workerConnections}<QueueWorkers workers={row.workerConnections} />{/if}
 {/if}
 <QueueDialogs />
 

@@ -281,6 +281,8 @@
       <p>The add log was cleared. Jobs and keys were not changed. New adds will appear here.</p>
     {:else if overview && overview.counts.jobs + overview.counts.keys > 0}
       <p>The add log is empty. New adds will appear here.</p>
+    {:else if overview?.otherLibraries}
+      <p>{overview.otherLibraries} Only the adds of bunqueue, BullMQ and Bull appear here.</p>
     {:else}
       <p>Connect a client to <code>{address(overview)}</code> and add a job to see it here.</p>
     {/if}

@@ -102,6 +102,9 @@
       <button class="btn" type="button" onclick={() => void queues.load(fetchQueues, false)}>Retry</button>
     </Banner>
   {/if}
+  {#if live.overview?.otherLibraries}
+    <Banner kind="warn" testid="queues.otherLibraries"><span>{live.overview.otherLibraries}</span></Banner>
+  {/if}
   <div class="under">
     <DataTable
       label="Queues"

@@ -36,10 +36,6 @@ pub async fn ask(
     if let Some(reason) = read_only.filter(|_| !diagnosis.fixes.is_empty()) {
         diagnosis.explanation += &format!(" {reason}");
     }
-    if !diagnosis.blocked {
-        let explanation = std::mem::take(&mut diagnosis.explanation);
-        diagnosis.explanation = queue_name::with_other_prefixes(backend, queue, explanation).await;
-    }
     Ok(answer)
 }
 

@@ -155,6 +155,9 @@ impl Checker<'_> {
         let mut queues = Vec::new();
         let mut list = queues::listing(self.server, name);
         self.read_all(&mut list, |_, queue| queues.push(queue)).await?;
+        if let Some(text) = list.other_libraries_note().await {
+            self.note(Weight::None, text);
+        }
         if let Some(text) = super::missing_queue(self.server, name, list.other_data.is_some()).await? {
             self.note(Weight::Missing, format!("{text} {}", list.other_data.unwrap_or_default()).trim_end().to_owned());
         }

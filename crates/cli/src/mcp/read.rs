@@ -11,7 +11,7 @@ use onceover_actions::jobs;
 use onceover_args::check::CheckOptions;
 use onceover_args::choice::parse_state;
 use onceover_args::jobs::SearchText;
-use onceover_backend::{Add, AddsMode, Backend, Instant, Job, JobIdScope, JobsQuery, Key, KeyHealth, Queue};
+use onceover_backend::{Add, AddsMode, Backend, Instant, Job, JobIdScope, JobsQuery, Key, KeyHealth, Queue, QueueName};
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;
@@ -129,12 +129,19 @@ impl McpServer {
     )]
     async fn explain_key(&self, Parameters(args): Parameters<KeyArgs>) -> Response {
         let mut texts = Vec::new();
+        let mut names = Vec::new();
         for answer in why::ask_all(&self.backend, &self.address, &args.queue, &args.key).await.map_err(error_message)? {
             let adds = answer.adds.iter().zip(answer.why.recent_adds.iter().flatten());
             let lines =
                 why::lines(&answer.why, adds.map(|(add, recent)| response::explained_add(add, &recent.why)).collect());
+            names.push(QueueName { prefix: answer.why.prefix.clone(), name: answer.why.queue.clone() });
             let calls = if self.allows_changes { suggest::for_fixes(&answer.why) } else { String::new() };
             texts.push(lines.into_iter().map(|(_, line)| line).collect::<Vec<_>>().join("\n") + &calls);
+        }
+        if texts.len() > 1 {
+            for (text, name) in texts.iter_mut().zip(names) {
+                *text = format!("Queue {}\n{text}", onceover_explain::text::words::visible(&name.to_string()));
+            }
         }
         Ok(texts.join("\n\nAnother queue has the same name.\n"))
     }
@@ -153,19 +160,23 @@ impl McpServer {
 
     #[tool(
         title = "Show job counts and workers by queue",
-        description = "Lists queues with their job counts by state, their worker counts, and what holds their jobs back, such as missing workers, a hanging job or a limit.",
+        description = "Lists queues with their job counts by state, their workers, and what holds their jobs back, such as missing workers, a hanging job or a limit.",
         annotations(read_only_hint = true)
     )]
     async fn list_queues(&self, Parameters(args): Parameters<QueuesArgs>) -> Response {
         let now = self.backend.now().await.map_err(error_message)?;
         let queues = queues::listing(&self.backend, None);
-        list(
+        let text = list(
             queues,
             Range { limit: Some(usize::MAX), offset: args.offset },
             |_: &Queue| true,
             |queue| response::queue(queue, now),
         )
-        .await
+        .await?;
+        Ok(match crate::listing::other_libraries_note(&*self.backend).await {
+            Some(note) if !text.contains(&note) => format!("{text}\n{note}"),
+            _ => text,
+        })
     }
 
     #[tool(

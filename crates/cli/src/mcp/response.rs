@@ -223,7 +223,7 @@ pub fn queue(queue: &Queue, now: i64) -> String {
     };
     let workers = match queue.workers {
         Some(0) => ", no workers connected".to_owned(),
-        Some(workers) => format!(", workers: {workers}"),
+        Some(workers) => format!(", workers: {workers}{}", crate::workers::summary(queue)),
         None => ", workers: unknown".to_owned(),
     };
     let limits: String = limits(&queue.limits).into_iter().map(|limit| format!(", {limit}")).collect();

@@ -1,7 +1,9 @@
 //! Joins the lists of a broker's bunqueue queues and of its Redis databases.
 
 use super::AllQueues;
+use super::prefixes::MergedAdds;
 use onceover_backend::budget::BATCH_SIZE;
+use onceover_backend::other_libraries::Libraries;
 use onceover_backend::{
     Add, AddsMode, Backend, Capabilities, Failing, Guarded, Job, JobDetail, JobField, JobIdScope, JobsQuery, Key,
     KeyKind, Omission, Page, Pages, Queue, QueueName, QueueSystem, Result, Schedule, System, Verdict, async_trait,
@@ -45,7 +47,7 @@ impl Backend for AllQueues {
     }
 
     async fn has_queue(&self, queue: &str) -> Result<bool> {
-        if !self.redis_queues(Some(queue)).is_empty() {
+        if !self.redis_queues(Some(queue)).is_empty() || !self.prefixed(queue).await?.queues.is_empty() {
             return Ok(true);
         }
         let (named, _) = self.for_change(queue).await?;
@@ -59,6 +61,10 @@ impl Backend for AllQueues {
     }
 
     fn scan_keys(&self, queue: Option<&str>, scope: JobIdScope) -> Box<dyn Pages<Key>> {
+        if self.client.is_none() {
+            // A scan of Redis keys covers every prefix by itself.
+            return self.main.scan_keys(queue, scope);
+        }
         let keys = self.chain(queue, Box::new(move |backend, queue| backend.scan_keys(queue, scope)));
         let Some(client) = self
             .client
@@ -78,7 +84,24 @@ impl Backend for AllQueues {
     }
 
     async fn explain_empty(&self, queue: Option<&str>) -> Result<String> {
+        if let Some(queue) = queue
+            && let count @ 2.. = self.prefixed(queue).await?.queues.len()
+        {
+            return Ok(format!("No keys are held in the {count} queues named `{queue}`."));
+        }
         self.main.explain_empty(queue).await
+    }
+
+    async fn other_libraries(&self) -> Result<Libraries> {
+        let mut libraries = self.main.other_libraries().await?;
+        if self.reaches_redis() && self.redis.as_ref().is_some_and(|redis| redis.has_data) {
+            let mut systems = BTreeSet::from([QueueSystem::BullMq { database: 0 }]);
+            systems.extend(self.redis_queues(None).into_iter().map(|id| system_of(id)));
+            for system in systems {
+                libraries.extend(self.backend(system).await?.other_libraries().await?);
+            }
+        }
+        Ok(libraries)
     }
 
     async fn other_data(&self) -> Result<Option<String>> {
@@ -114,6 +137,9 @@ impl Backend for AllQueues {
     }
 
     fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
+        if let (None, Some(name)) = (&self.client, queue) {
+            return Box::new(MergedAdds::new(self, name, mode));
+        }
         match (&self.client, &self.redis) {
             (Some(client), Some(_)) => Box::new(WithHeldKeys { all: self.clone(), adds: client.all_adds(queue, mode) }),
             _ => self.main.adds(queue, mode),

@@ -3,6 +3,7 @@
 //! Those are read only through the host and port that the user gave, so a token never goes anywhere else.
 
 mod lists;
+mod prefixes;
 mod records;
 
 use crate::detect::is_shared_port;
@@ -25,6 +26,9 @@ pub struct AllQueues {
     redis: Option<Arc<RedisSummary>>,
     /// Each is opened on first use.
     databases: Arc<Mutex<BTreeMap<u8, Guarded>>>,
+    /// On a Redis server, the names whose prefixes have been searched for.
+    prefixed: Arc<std::sync::Mutex<BTreeMap<String, prefixes::Prefixed>>>,
+    searches_all_prefixes: bool,
 }
 
 /// A queue, which need not exist, and the backend that has it.
@@ -47,15 +51,23 @@ impl AllQueues {
             if url.is_bare() && main.capabilities().supports(Capability::AddClient) && is_shared_port(url).await {
                 return AllQueues::open(&at_same_port(url, Protocol::Broker)?).await;
             }
-            AllQueues { url: url.clone(), main: Arc::new(main), client, redis: None, databases: Arc::default() }
-                .refreshed()
-                .await
+            AllQueues {
+                url: url.clone(),
+                main: Arc::new(main),
+                client,
+                redis: None,
+                databases: Arc::default(),
+                prefixed: Arc::default(),
+                searches_all_prefixes: false,
+            }
+            .refreshed()
+            .await
         })
     }
 
     /// Reads the names of the BullMQ queues again. Their databases are opened again too, because a reset ends those connections.
     pub async fn refreshed(&self) -> Result<AllQueues> {
-        let Some(client) = &self.client else { return Ok(self.clone()) };
+        let Some(client) = &self.client else { return Ok(AllQueues { prefixed: Arc::default(), ..self.clone() }) };
         Ok(AllQueues {
             redis: client.redis_summary(false).await?.map(Arc::new),
             databases: Arc::default(),
@@ -69,6 +81,13 @@ impl AllQueues {
 
     /// Returns the queues that a read of `typed` covers, starting with bunqueue's. There is at least one.
     pub async fn for_read(&self, typed: &str) -> Result<Vec<NamedQueue>> {
+        let prefixed = self.prefixed(typed).await?.queues;
+        if prefixed.iter().any(|queue| !queue.has_default_prefix()) {
+            return Ok(prefixed
+                .iter()
+                .map(|queue| NamedQueue { backend: self.main.share(), queue: queue.to_string() })
+                .collect());
+        }
         let mut queues = Vec::new();
         for queue in self.namesakes(typed, false).await?.all() {
             queues.push(self.named(queue.clone()).await?);
@@ -80,13 +99,14 @@ impl AllQueues {
     pub async fn for_change(&self, typed: &str) -> Result<(NamedQueue, Option<String>)> {
         let namesakes = self.namesakes(typed, true).await?;
         let queue = namesakes.one()?;
-        let note = namesakes.note(&queue);
+        let note = namesakes.note(&queue).or(self.prefixed(typed).await?.change_note());
         Ok((self.named(queue).await?, note.or_else(|| self.hidden_note(Some(typed)))))
     }
 
-    /// Says which queues with this name, or with any name, this connection cannot read.
+    /// Says which queues with this name, or with any name, this connection cannot read. On a Redis server, that is known only
+    /// once the name has been resolved.
     pub fn hidden_note(&self, typed: Option<&str>) -> Option<String> {
-        let redis = self.redis.as_ref()?;
+        let Some(redis) = &self.redis else { return self.searched_names().get(typed?)?.gap.clone() };
         let unknown = redis
             .error
             .as_ref()

@@ -1,9 +1,24 @@
 //! Explains what keeps a remote queue's jobs from running.
 
 use crate::text::queue_health::explain;
-use crate::text::words::{code, count, duration, exact_duration, plural};
-use onceover_backend::{Job, JobState, Limits, Queue, QueueStatus, ScheduleState, StopCause, System, Throttle};
+use crate::text::words::{code, count, duration, exact_duration, plural, visible};
+use onceover_backend::{
+    Job, JobState, Limits, Queue, QueueStatus, ScheduleState, StopCause, System, Throttle, WorkerConnection,
+};
 use onceover_engine::time::Millis;
+
+/// Names a worker by its address, name and age.
+pub fn describe_worker(worker: &WorkerConnection) -> String {
+    let mut text = visible(&worker.address);
+    if let Some(name) = &worker.name {
+        text += &format!(", named {}", visible(name));
+    }
+    match worker.age_ms() {
+        Some(0) => text + ", just connected",
+        Some(age) => format!("{text}, connected for {}", duration(Millis(age))),
+        None => text,
+    }
+}
 
 /// Explains a job in the state [`JobState::Gone`].
 pub const GONE_JOB: &str = "A job that is gone leaves only its ID, which the queue still counts and which you can remove. Its data \

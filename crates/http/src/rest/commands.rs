@@ -6,7 +6,7 @@ use crate::rest::call::{Body, Call, JsonResponse};
 use crate::rest::idempotency::IdempotencyKey;
 use crate::rest::invalid_add::Attempt;
 use crate::rest::queries::is_query;
-use crate::rest::{Rest, command_failed, param, read_only, respond, secrets};
+use crate::rest::{Rest, command_failed, namesakes, param, read_only, respond, secrets};
 use axum::Extension;
 use axum::extract::{RawPathParams, Request, State};
 use axum::http::StatusCode;
@@ -46,6 +46,7 @@ pub async fn run(
         let text = "To pull jobs, use POST /queues/:queue/jobs/pull or /pull-batch";
         return respond(StatusCode::BAD_REQUEST, &JsonResponse::error(text));
     }
+    let note = namesakes::note(&rest, call.get_text("queue")).await;
     let response = match is_packed && !secrets::must_redact(access, &cmd) {
         true => call.run_packed(&rest.broker).await.map(|body| ([(CONTENT_TYPE, MESSAGEPACK)], body).into_response()),
         false => {
@@ -53,5 +54,5 @@ pub async fn run(
             response.map(|response| respond(StatusCode::OK, &secrets::response_for(access, &cmd, response)))
         }
     };
-    response.unwrap_or_else(|error| command_failed(&error))
+    namesakes::with_note(response.unwrap_or_else(|error| command_failed(&error)), note).await
 }

@@ -14,6 +14,7 @@ pub mod events;
 mod idempotency;
 mod ingest;
 mod invalid_add;
+mod namesakes;
 mod openapi;
 mod pull;
 mod queries;
@@ -124,6 +125,7 @@ pub fn router(rest: Arc<Rest>) -> Router {
         .method_not_allowed_fallback(|| async {
             respond(StatusCode::METHOD_NOT_ALLOWED, &JsonResponse::error("Method not allowed"))
         })
+        .route_layer(middleware::from_fn_with_state(Arc::clone(&rest), namesakes::add_note))
         .route_layer(middleware::from_fn(check_path))
         .layer(middleware::from_fn_with_state(Arc::clone(&rest), guarded))
         .with_state(rest)

@@ -40,11 +40,16 @@ pub async fn jobs(State(rest): State<Arc<Rest>>, uri: Uri) -> Result<Response, R
         let is_found = |page: &Value| !page["jobs"][0].is_null() || request.after.is_some();
         page = search_jobs(&rest.inspector, systems, &request).await.ok().filter(is_found).map_or(page, Ok);
     }
-    let page = page.map_err(|error| match error.code {
+    let mut page = page.map_err(|error| match error.code {
         ApiErrorCode::BadFilter => reject(StatusCode::BAD_REQUEST, &format!("Invalid filter: {}", error.message)),
         ApiErrorCode::BadRequest => reject(StatusCode::BAD_REQUEST, "cursor must be the `next` of an earlier page"),
         _ => reject(StatusCode::SERVICE_UNAVAILABLE, &error.message),
     })?;
+    if systems::value(&uri, systems::PARAMETER).is_none()
+        && let Some(note) = super::namesakes::note(&rest, request.queue.as_deref()).await
+    {
+        page["note"] = format!("{note} {}", page["note"].as_str().unwrap_or_default()).trim_end().into();
+    }
     success(page)
 }
 

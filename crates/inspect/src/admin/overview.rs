@@ -156,7 +156,9 @@ pub async fn with_redis(mut overview: Overview, server: &LocalServer) -> Overvie
     }
     overview.counts.queues += overview.redis.queues;
     overview.counts.jobs += overview.redis.jobs;
-    overview.ever_connected |= overview.redis.queues > 0;
+    let libraries = databases.values().flat_map(|connection| connection.other_libraries()).collect();
+    overview.other_libraries = onceover_backend::other_libraries::note(&libraries);
+    overview.ever_connected |= overview.redis.queues > 0 || overview.other_libraries.is_some();
     overview
 }
 

@@ -112,6 +112,35 @@ impl LocalServer {
         Ok(Namesakes::new(typed, has_bunqueue, ids))
     }
 
+    /// Names the BullMQ and Bull queues that a request for this bunqueue queue leaves out. Every add over HTTP asks, so the databases
+    /// are read only for a namesake that they do not show yet.
+    pub async fn bunqueue_only_note(&self, name: &str) -> Option<String> {
+        if QueueSystem::split_typed(name).0.is_some() {
+            return None;
+        }
+        if !self.redis().status().is_running && self.databases().await.ok()?.is_empty() {
+            return None;
+        }
+        let typed = name.to_owned();
+        let mut ids: Vec<String> = read_core(self.broker(), move |core| {
+            let stored = core.redis_queue_ids().unwrap_or_default();
+            stored.into_iter().filter(|id| QueueSystem::selects(&typed, id)).map(str::to_owned).collect()
+        })
+        .await
+        .ok()?;
+        // The core goes by the names of Redis keys, which other data can have too.
+        if !ids.iter().all(|id| self.shows_queue(id)) {
+            self.catch_up().await.ok()?;
+            ids.retain(|id| self.shows_queue(id));
+        }
+        Namesakes::new(name, true, ids).note(name)
+    }
+
+    fn shows_queue(&self, local_id: &str) -> bool {
+        let connection = self.published().databases.get(&QueueSystem::split_local_id(local_id).0).cloned();
+        connection.is_some_and(|connection| connection.cache().names.find(local_id).is_some())
+    }
+
     /// Returns the local ID for a request that takes a single queue.
     ///
     /// # Errors

@@ -170,7 +170,7 @@ impl LocalServer {
         self.published().unsupported = report.unsupported;
         let mut rows = 0;
         for DatabaseReport { number, may_have_queues, key_count, mut changed } in report.databases {
-            let is_wanted = may_have_queues || self.published().requested.contains(&number);
+            let is_wanted = may_have_queues || key_count > 0 || self.published().requested.contains(&number);
             let open = match readers.databases.entry(number) {
                 Entry::Occupied(open) => open.into_mut(),
                 Entry::Vacant(place) if is_wanted => {
@@ -187,6 +187,7 @@ impl LocalServer {
             let after = open.seq;
             let (seq, changes) = read_core(self.broker(), move |core| new_adds(core, number, after)).await?;
             (open.seq, open.key_count) = (seq, key_count);
+            open.reader.find_other_libraries(changed.as_deref(), key_count).await?;
             rows += open.reader.update(LocalChanges { names: changed, ..changes }).await?;
         }
         let mut retry = None;

@@ -6,7 +6,7 @@ use onceover_backend::{BoxFuture, QueueName};
 use onceover_explain::api::result::bad_request;
 use onceover_explain::api::view::{ApiError, WhySearch};
 
-/// Answers for one queue, or for the queues in which the text is in use. The answers name queues by their IDs.
+/// Answers for the queues with one name, or for those in which the text is in use. The answers name queues by their IDs.
 pub fn search(
     source: &dyn DetailSource,
     queue: Option<String>,
@@ -18,9 +18,19 @@ pub fn search(
         let mut search = match queue {
             Some(_) if text.is_empty() => return Err(bad_request(EMPTY_TEXT)),
             Some(queue) => {
-                let facts = server::read_queue(source.backend(), &source.queue_name(&queue), &text, &known).await?;
-                remember(&facts);
-                WhySearch { answers: vec![facts.brief_answer()], note: None }
+                let namesakes = known.queues.iter().filter(|other| other.name == queue);
+                let mut names: Vec<String> = namesakes.map(ToString::to_string).collect();
+                if names.len() < 2 {
+                    names = vec![source.queue_name(&queue)];
+                }
+                let mut answers = Vec::new();
+                for name in names {
+                    let facts = server::read_queue(source.backend(), &name, &text, &known).await?;
+                    remember(&facts);
+                    answers.push(facts.brief_answer());
+                }
+                answers.sort_by_key(|why| !why.diagnosis.blocked);
+                WhySearch { answers, note: None }
             }
             None => {
                 let (found, checked) = server::search(source.backend(), &text, &known).await?;

@@ -52,6 +52,10 @@ pub struct Overview {
     /// One entry for each cause, whether active or not.
     pub alarms: Vec<super::Alert>,
     pub alerts: super::AlertSummary,
+    /// A sentence that names the job libraries whose data the screens leave out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub other_libraries: Option<String>,
     /// Absent for the local broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
@@ -153,6 +157,15 @@ pub struct QueuesView {
     pub rows: Vec<QueueRow>,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct QueueWorker {
+    pub address: String,
+    pub name: Option<String>,
+    pub connected_at: Option<i64>,
+}
+
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
@@ -180,6 +193,10 @@ pub struct QueueRow {
     pub oldest_waiting_at: Option<i64>,
     /// Absent if the server does not report its workers.
     pub workers: Option<u32>,
+    /// Present if the server reports the connection of a BullMQ or Bull worker. Oldest first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub worker_connections: Option<Vec<QueueWorker>>,
     pub paused: bool,
     pub limits: super::QueueLimits,
     /// A short warning, such as `no workers`.
