@@ -39,9 +39,12 @@ def test_the_result_is_that_of_move_to_wait(place, options, is_paused):
     for prefix in ("bull", "twin"):
         job = interrupt(place, prefix, **options)
         place.do("pause" if is_paused else "open", prefix=prefix)
+    place("DEL", "bull:mail:marker")
     assert requeue(place, job)["ok"]
     place.do("requeue", prefix="twin", id=job)
-    same(place.stored("bull"), place.stored("twin"))
+    same(place.stored("bull", ":marker"), place.stored("twin", ":marker"))
+    # The marker wakes an idle worker.
+    same(place("ZCARD", "bull:mail:marker"), 0 if is_paused else 1)
 
 
 @on("local bullmq6")

@@ -1,7 +1,7 @@
 //! Releases keys, and changes jobs and queues. The protocol has no conditional commands, so each change is checked against a recent read.
 
 use crate::{Client, parse};
-use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal};
+use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal, RowLinks};
 use serde_json::json;
 
 pub const COMPLETED_NOT_REMOVABLE: &str =
@@ -48,8 +48,10 @@ impl Client {
 
     async fn change_job(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
         let record = self.record(&job.id).await?.unwrap_or_default();
+        // bunqueue's lists and `GetJob` do not report the same options.
+        let links = |job: &Job| RowLinks { options: None, ..job.links.clone() };
         let is_same =
-            |now: &Job| (&now.version, now.started_at, &now.links) == (&job.version, job.started_at, &job.links);
+            |now: &Job| (&now.version, now.started_at, links(now)) == (&job.version, job.started_at, links(job));
         if !parse::job(&record).is_some_and(|now| is_same(&now) && now.may_have_data_of(job)) {
             return Ok(Outcome::Stale);
         }
