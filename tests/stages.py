@@ -136,7 +136,7 @@ EXTENDED = [
     Stage("whatif", "Simulating, enforcing, monitoring and removing a rule", files("browser", "whatif")),
     Stage("budget", "The UI stays within its size and work budgets and does not slow down clients",
           files("budget", "bundle page") + files("browser", "frozen")),
-    Stage("window", "The desktop app on a virtual display", files("window", "window mixed_queues upgrade"), programs=BOTH_PROGRAMS),
+    Stage("window", "The desktop app on a virtual display", files("window", "window mixed_queues upgrade presenting"), programs=BOTH_PROGRAMS),
     Stage("desktop", "Single-instance handling, notifications, the keychain, file dialogs and the tray icon", files("window", "desktop"),
           programs=BOTH_PROGRAMS),
     Stage("ends", "Quitting by any method does not cost an active job an attempt", files("window", "ends"), programs=BOTH_PROGRAMS),

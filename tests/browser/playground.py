@@ -46,24 +46,17 @@ class Play:
         wanted = next(one for one in listed if one["id"] == scenario)
         expect(self.at("scenario")).to_have_attribute("data-value", scenario)
         expect(self.at("title")).to_have_text(wanted["title"])
-        question = wanted["text"][0].replace("`", "") if wanted["text"] else "Press Space to add a job."
+        question = wanted["text"][0].replace("`", "") if wanted["text"] else "press Space to add a job."
         expect(self.at("text")).to_contain_text(question)
 
     def set_speed(self, speed):
         choose(self.page, "playground.speed", speed)
         expect(self.at("speed")).to_have_attribute("data-value", speed)
 
-    def toggle(self, before, after):
-        expect(self.at("clock")).to_have_attribute("data-clock", before)
-        self.press("r")
-        expect(self.at("clock")).to_have_attribute("data-clock", after)
-
     def pause(self):
-        """Stops the run's clock, so that no lock expires between two manual actions."""
-        self.toggle("running", "paused")
-
-    def resume(self):
-        self.toggle("paused", "running")
+        """Pauses a run at time zero, so that manual actions do not start its clock."""
+        self.at("run").evaluate("(button) => { button.click(); button.click(); }")
+        expect(self.at("clock")).to_have_attribute("data-clock", "paused")
 
     def finish(self, scenario):
         self.open(scenario)
@@ -119,3 +112,12 @@ class Play:
 
     def expect_jobs(self, at, jobs):
         expect(self.lane(at, "counts")).to_have_text(re.compile(rf"^{jobs} job"))
+
+    def point_at(self, ms):
+        """Returns the window coordinates of a time on the row of adds."""
+        row, first = self.at("track").bounding_box(), self.at("handle").first
+        edge = 8 * row["width"] / self.at("track").evaluate("(row) => row.clientWidth")
+        return row["x"] + edge + (row["width"] - 2 * edge) * ms / int(first.get_attribute("aria-valuemax")), row["y"] + row["height"] / 2
+
+    def handle(self, name):
+        return self.page.get_by_role("slider", name=name, exact=True)

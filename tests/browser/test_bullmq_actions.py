@@ -80,6 +80,6 @@ def test_try_advice_and_replay_after_a_release(page, do):
     page.at("keys.row").click(button="right")
     page.at("keys.menu.release").click()
     page.at("keys.release.confirm").click()
-    page.page.get_by_role("button", name="Replay…").click()
+    page.at("toast.offer").click()
     expect(page.at("composer.data")).to_contain_text("3")
     expect(page.at("composer.why")).to_contain_text("will create a job")

@@ -85,7 +85,7 @@ def test_rule_sets(play):
     for at, strategy in enumerate(["none", "jobId", "plain", "hash"]):
         expect(options.nth(at)).to_have_attribute("data-option", strategy)
     play.press("Escape")
-    expect(play.at("explanation")).to_have_count(0)
+    shows(play.at("explanation").first, "Conveyor", "A key without a TTL")
     play.choose(0, "code")
     shows(play.at("code"), "@conveyor/core", "deduplication: { key:")
     choose(play.page, "playground.code.lane", "2")
@@ -157,7 +157,7 @@ def test_saves_svg(play):
 def test_by_hand(play):
     """a run by hand without a mouse: adds, lanes, pick up, complete, fail, step and reset"""
     play.open("custom", "1")
-    expect(play.at("text")).to_have_text("Press Space to add a job. Every lane receives the same add, so you can compare the strategies.")
+    play.pause()
     play.tab_to("playground.auto")
     play.press("Space")
     expect(play.at("auto")).not_to_be_checked()
@@ -165,7 +165,6 @@ def test_by_hand(play):
     play.press("Space", "Space")
     play.expect_jobs(2, 2)
     expect(play.lane(0, "counts")).to_have_text("1 job, 1 deduplicated")
-    play.pause()
     play.press("1")
     expect(play.at("where")).to_have_text("Lane 1:")
     play.press("w")
@@ -175,7 +174,6 @@ def test_by_hand(play):
     expect(play.at("log")).to_contain_text("completed.")
     play.press("1", "3", "w", "f")
     expect(play.at("line").last).to_contain_text("failed (attempt 1 of 3). Retrying in")
-    play.resume()
     play.press("s")
     expect(play.at("clock")).to_have_attribute("data-clock", "paused")
     play.press("0")
@@ -206,13 +204,13 @@ def test_a_dead_worker(play):
     """a killed worker's job stays active until its lease runs out, then it waits again"""
     play.open("custom", "5")
     play.at("auto").uncheck()
-    play.at("add").click()
     play.pause()
+    play.at("add").click()
     play.at("pickUp").click()
     play.at("kill").click()
     expect(play.at("kill")).to_be_disabled()
     expect(play.at("log")).to_contain_text("crashed. Its lock expires in")
-    play.resume()
+    play.press("r")
     expect(play.at("log")).to_contain_text("expired. The job is waiting again.")
 
 
@@ -220,9 +218,9 @@ def test_files(play, tmp_path):
     """a run by hand is saved, opened in another window and plays there the same; it can be pasted as text; a broken file is refused by its field"""
     play.open("custom", "1")
     play.at("auto").uncheck()
+    play.pause()
     for _ in range(3):
         play.at("add").click()
-    play.pause()
     play.at("pickUp").click()
     expect(play.at("complete")).to_be_enabled()
     play.at("share").click()
@@ -263,7 +261,8 @@ def test_files(play, tmp_path):
 def test_own_scenario(play):
     """manual adds survive a lane change; an edited copy of a built-in scenario is saved, listed and restored as edited"""
     play.open("custom")
-    play.press("Space", "Space")
+    play.pause()
+    play.press("Space", "Space", "End")
     play.expect_jobs(2, 2)
     play.lane(0, "strategy").click()
     play.at("strategy.options").locator('[data-option="none"]').click()
@@ -283,7 +282,7 @@ def test_own_scenario(play):
     same(download.value.path().read_text(), text)
     play.at("share.take").click()
     expect(play.at("scenario")).to_have_attribute("data-value", "my-custom")
-    expect(play.at("restore")).to_have_count(0)
+    expect(play.at("restore")).to_be_disabled()
     choose(play.page, "playground.scenario", "custom")
     expect(play.at("lane")).to_have_count(3)
     # After a choice with the mouse, Space adds a job instead of reopening the list.
@@ -353,7 +352,7 @@ def test_presenting(play):
             for _ in range(30):
                 play.press("PageDown")
         finish_animations(play.page)
-        for part in (play.at("title"), *play.at("lane").all(), play.at("explanation").first):
+        for part in (play.at("title"), *play.at("lane").all(), *play.at("caption").all()):
             expect(part).to_be_in_viewport(ratio=0.99)
     play.press("Escape")
     expect(play.page.get_by_test_id("nav.adds")).to_be_visible()
@@ -384,8 +383,8 @@ CUT = """() => [...document.querySelectorAll('[data-testid="playground"] *')].fi
 
 
 def test_calm(play):
-    """a run holds 200 adds and says so; with all of them in three lanes a tick of the clock, or one more event, touches a few nodes"""
-    script = [{"atMs": 10 * at, "act": {"do": "add", "v": at + 1}} for at in range(200)]
+    """a run holds 200 steps and says so; with all of them in three lanes a tick of the clock, or one more event, touches a few nodes"""
+    script = [{"atMs": 10 * at, "act": {"do": "add", "v": at + 1}} for at in range(199)]
     lanes = [{"strategy": "none"}, {"strategy": "replace"}, {"strategy": "extend", "ttlMs": 3_600_000}]
     # Nobody works, so nothing happens by itself after the last add.
     worker = {**FILE["worker"], "auto": False, "leaseMs": 600_000}
@@ -394,10 +393,9 @@ def test_calm(play):
     play.load(full)
     play.at("edit").click()
     play.at("reset").click()
-    expect(play.at("v")).to_have_attribute("placeholder", "1")
+    play.expect_jobs(0, 0)
     play.at("run").click()
-    expect(play.at("v")).to_have_attribute("placeholder", "201")
-    play.expect_jobs(0, 200)
+    play.expect_jobs(0, 199)
     play.page.evaluate(COUNT)
     (ticks, nodes), began = passed(play, TICKS), passed(play, 0)
     play.press("w")
@@ -408,7 +406,7 @@ def test_calm(play):
     assert each <= TOUCHED_MAX, f"{nodes} nodes in {ticks} ticks"
     assert more[1] <= each * more[0] + CHANGED_MAX, f"{more[1]} nodes in {more[0]} ticks"
     play.press("Space")
-    expect(play.page.get_by_test_id("toast")).to_contain_text("This run has reached the limit of 200 adds")
+    expect(play.page.get_by_test_id("toast")).to_contain_text("must have at most 200 steps")
 
 
 # Counts the ticks of the first lane's clock, and every node that is touched in the playground.

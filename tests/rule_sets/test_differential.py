@@ -53,15 +53,10 @@ def random_lane(chance, rules, strategy):
 
 def simulate(broker, lanes, script):
     """Plays the script in the playground and returns its lanes."""
-    def act(**fields):
-        return broker.rpc({"type": "playground", "session": "differential", "act": fields})
-
     worker = {"auto": False, "durationMs": 100, "leaseMs": 600_000}
     scenario = {"id": "random", "title": "Random", "queue": QUEUES[0], "key": "a", "lanes": lanes, "worker": worker}
-    view = act(do="load", scenario=scenario | {"script": script, "lengthMs": script[-1]["atMs"]})
-    while view["clock"] != "done":
-        view = act(do="step")
-    return view["run"]["lanes"]
+    act = {"do": "show", "scenario": scenario | {"script": script, "lengthMs": script[-1]["atMs"]}}
+    return broker.rpc({"type": "playground", "act": act})["run"]["lanes"]
 
 
 def predicted(lane, script):

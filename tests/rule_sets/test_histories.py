@@ -35,7 +35,7 @@ def payloads_run(lane):
 def history_and_run(broker, queue, is_job_id=False):
     query = {"queue": queue, "key": KEY, "jobId": is_job_id}
     act = {"do": "show", "scenario": broker.rpc({"type": "keyScenario", **query})}
-    return broker.rpc({"type": "keyHistory", **query}), broker.rpc({"type": "playground", "session": "test", "act": act})["run"]
+    return broker.rpc({"type": "keyHistory", **query}), broker.rpc({"type": "playground", "act": act})["run"]
 
 
 def leaves(events):

@@ -50,7 +50,7 @@
   import { setSetting, settings } from './lib/settings.svelte';
   import { beginChord, endChord, inChord, isTyping, singleKey } from './lib/shortcuts';
   import { toasts } from './lib/toasts.svelte';
-  import { presentation } from './playground/play.svelte';
+  import { presentation } from './playground/presentation.svelte';
   import Adds from './screens/Adds.svelte';
   import Jobs from './screens/Jobs.svelte';
   import Keys from './screens/Keys.svelte';

@@ -168,7 +168,6 @@ const TYPES: &[Exported] = &types![
     QueueRef,
     Overview,
     RedisPortView,
-    PlayClock,
     PlayLine,
     PlayRun,
     PlaygroundAction,

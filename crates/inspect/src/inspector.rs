@@ -10,7 +10,7 @@ use crate::core_backend::CoreRows;
 use crate::keys::health::HealthCache;
 use crate::server::LocalServer;
 use onceover_activity::{ActivityLog, Recording, Server};
-use onceover_backend::{BoxFuture, Error, Instant, QueueName};
+use onceover_backend::{BoxFuture, Error, QueueName};
 use onceover_broker::{BrokerHandle, DataLocation};
 use onceover_connect::ServerUrl;
 use onceover_explain::api::request::{ActivityRequest, AppRequest, ConnectionRequest, Envelope, Request};
@@ -18,7 +18,6 @@ use onceover_explain::api::view::{ApiError, ApiErrorCode, Changed, Overview, Rep
 use onceover_explain::query::filter::exact_key_filter;
 use onceover_inspect_remote::{Connections, Editor, build_address, parse_address};
 use onceover_playground as playground;
-use onceover_playground::Playgrounds;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -29,7 +28,6 @@ pub struct Inspector {
     source: Source,
     pub(crate) health: HealthCache,
     pub(crate) alerts: Alerts,
-    playgrounds: Playgrounds,
     rows: Arc<OnceLock<CoreRows>>,
     pub(crate) settings: Settings,
     connections: Connections,
@@ -68,7 +66,6 @@ impl Inspector {
             source,
             health: HealthCache::default(),
             alerts,
-            playgrounds: Playgrounds::default(),
             rows: Arc::default(),
             settings: Settings::default(),
             connections: Connections::default(),
@@ -263,7 +260,6 @@ impl Inspector {
     }
 
     async fn handle_app(&self, request: AppRequest) -> Result<Reply, ApiError> {
-        let now = Instant::now();
         let editor = || Editor::new(&self.connections, self.settings.is_locked());
         Ok(match request {
             AppRequest::Connections => Reply::Connections(self.connections.view(self.settings.is_locked())),
@@ -282,7 +278,7 @@ impl Inspector {
             AppRequest::ImportConnections { connections } => Reply::SavedConnections(editor()?.import(&connections)?),
             AppRequest::KeychainStatus => Reply::KeychainStatus(editor()?.keychain_status().await),
             AppRequest::Scenarios { rules } => Reply::Scenarios(playground::scenarios(rules.unwrap_or_default())),
-            AppRequest::Playground { session, act } => Reply::Playground(self.playgrounds.act(&session, act, now)?),
+            AppRequest::Playground { act } => Reply::Playground(playground::act(act)?),
         })
     }
 

@@ -294,16 +294,9 @@ fn the_playground_needs_no_broker() {
     let call = |request| runtime.block_on(inspector.call(request)).unwrap();
     let scenarios = call(json!({ "type": "scenarios" }));
     assert_eq!(scenarios["scenarios"].as_array().unwrap().len(), 12);
-    call(
-        json!({ "type": "playground", "session": "w", "act": { "do": "load", "scenario": scenarios["scenarios"][4] } }),
-    );
-    for _ in 0..100 {
-        call(json!({ "type": "playground", "session": "w", "act": { "do": "step" } }));
-    }
-    let view = call(json!({ "type": "playground", "session": "w", "act": { "do": "look" } }));
-    assert_eq!(view["clock"], "done");
+    let view = call(json!({ "type": "playground", "act": { "do": "show", "scenario": scenarios["scenarios"][4] } }));
     assert_eq!(view["run"]["lanes"][1]["figures"]["ran"], "Ran twice: light, auto");
-    let bad = json!({ "type": "playground", "session": "w", "act": { "do": "jump" } });
+    let bad = json!({ "type": "playground", "act": { "do": "jump" } });
     let error = runtime.block_on(inspector.call(bad)).unwrap_err();
     assert!(error.message.starts_with("act: unknown variant `jump`"), "{}", error.message);
 }

@@ -36,7 +36,7 @@ struct Variant {
     explanation: Vec<String>,
 }
 
-/// Returns the built-in scenarios for a rule set. The last one has no script and is for manual use.
+/// Returns the built-in scenarios for a rule set. The last one has an empty script.
 pub fn scenarios(rules: RuleSet) -> Vec<Scenario> {
     let mut variants: HashMap<String, HashMap<RuleSet, Variant>> =
         serde_json::from_str(include_str!("scenarios/variants.json")).expect("built-in variants are valid");
@@ -54,9 +54,4 @@ pub fn scenarios(rules: RuleSet) -> Vec<Scenario> {
         scenario
     };
     FILES.map(adapt).into()
-}
-
-/// Returns whether the ID belongs to a scenario whose explanation is built in or generated.
-pub fn is_reserved(id: &str) -> bool {
-    id == COMPARED_ID || scenarios(RuleSet::Onceover).iter().any(|scenario| scenario.id == id)
 }

@@ -1,9 +1,10 @@
-//! The heading and the result of a lane.
+//! The heading, the rule and the result of a lane.
 
 use super::payloads::Payloads;
 use crate::rule_set::RuleSetExt;
+use onceover_engine::model::key::DedupWindow;
 use onceover_engine::time::Millis;
-use onceover_explain::api::scenario::{LaneSpec, LaneStrategy};
+use onceover_explain::api::scenario::{LaneSpec, LaneStrategy, RuleSet};
 use onceover_explain::text::words::{exact_duration, plural};
 
 /// A longer list of payloads is shortened to its first and last.
@@ -45,6 +46,49 @@ fn name(lane: &LaneSpec, exact: bool) -> String {
         (_, Some(ttl)) => format!("{ttl} + {}{}", label[..1].to_lowercase(), &label[1..]),
         (_, None) => label.to_owned(),
     }
+}
+
+/// States what a lane's options do. The sentence is true for any script.
+pub fn rule(lane: &LaneSpec) -> String {
+    let table = lane.rules.table();
+    let has_ttl = lane.ttl_ms.is_some_and(|ttl| ttl > 0);
+    let replaced = if lane.rules == RuleSet::BullMq { "is still delayed" } else { "has not started" };
+    let text = match lane.strategy {
+        LaneStrategy::None => "Without deduplication, every add creates a job.",
+        LaneStrategy::JobId if table.retains_job_ids && !lane.remove_when_finished => {
+            "A job ID blocks new jobs until its job is removed."
+        }
+        LaneStrategy::JobId => "A job ID blocks new jobs until its job finishes.",
+        LaneStrategy::Plain | LaneStrategy::Ttl if !has_ttl => {
+            "A key without a TTL discards duplicates while its job waits or runs."
+        }
+        LaneStrategy::Plain | LaneStrategy::Ttl if table.window == DedupWindow::UntilDone => {
+            "A key discards duplicates until its TTL expires or its job finishes."
+        }
+        LaneStrategy::Plain | LaneStrategy::Ttl => {
+            "A TTL starts with the add that creates a job, and duplicates are discarded until it expires."
+        }
+        LaneStrategy::Extend => "With `extend`, a duplicate creates no job, but resets the TTL.",
+        LaneStrategy::Replace if has_ttl && table.replace_keeps_ttl => {
+            &format!("With `replace`, a duplicate replaces a job that {replaced}, but does not reset the TTL.")
+        }
+        LaneStrategy::Replace if has_ttl => {
+            &format!("With `replace`, a duplicate replaces a job that {replaced}, and resets the TTL.")
+        }
+        LaneStrategy::Replace => &format!("With `replace`, a duplicate replaces a job that {replaced}."),
+        LaneStrategy::ExtendReplace => {
+            &format!("With `extend` and `replace`, a duplicate replaces a job that {replaced}, and resets the TTL.")
+        }
+        LaneStrategy::Hash => "With a payload hash, only an identical payload is a duplicate.",
+        LaneStrategy::KeepLast => {
+            "With `keepLastIfActive`, the newest add during a run is deferred until the job finishes."
+        }
+        LaneStrategy::KeepLastReplace => &format!(
+            "With `replace` and `keepLastIfActive`, a duplicate replaces a job that {replaced}, or waits for one that is running."
+        ),
+        LaneStrategy::Reschedule => "With `reschedule`, a duplicate is discarded, but restarts the job's delay.",
+    };
+    text.to_owned()
 }
 
 pub fn duration(ms: u32) -> String {

@@ -130,11 +130,11 @@ fn creation_reason(rules: RuleSet, record: &AddRecord, job: &str) -> String {
 }
 
 /// Returns whether the add's `replace` leaves the key's TTL running.
-fn inherits_ttl(rules: RuleSet, record: &AddRecord) -> bool {
+pub fn inherits_ttl(rules: RuleSet, record: &AddRecord) -> bool {
     let request = &record.add.spec.dedup;
     rules.table().replace_keeps_ttl && request.replace && request.ttl.is_some() && !request.extend
 }
 
-fn owner_state(record: &AddRecord) -> Option<JobState> {
+pub fn owner_state(record: &AddRecord) -> Option<JobState> {
     record.decision.owner.as_ref()?.state
 }

@@ -1,26 +1,22 @@
 //! Tests the headings and results of lanes.
 
-use super::Playgrounds;
 use super::describe::{heading, headline};
 use super::payloads::Payloads;
-use onceover_backend::Instant;
-use onceover_explain::api::request::PlaygroundAction;
 use onceover_explain::api::scenario::{LaneSpec, LaneStrategy, RuleSet};
-use onceover_explain::api::view::{PlayClock, PlayRun};
+use onceover_explain::api::view::PlayRun;
 
 fn results(run: &PlayRun) -> Vec<String> {
     run.lanes.iter().map(|lane| format!("{} | {}", lane.title, lane.figures.ran)).collect()
 }
 
 #[test]
-fn a_new_session_shows_the_result_of_ttl_extend_and_replace() {
-    let view = Playgrounds::default().act("w", PlaygroundAction::Look { since: None }, Instant::now()).unwrap();
-    let run = view.run.unwrap();
+fn the_first_lesson_shows_the_result_of_ttl_extend_and_replace() {
+    let run = super::scenario_tests::play(super::builtin::scenarios(RuleSet::Onceover).remove(0));
     assert_eq!(
         results(&run),
         ["TTL | Ran twice: v1, v4", "TTL + extend | Ran once: v1", "TTL + replace | Ran once: v5"]
     );
-    assert_eq!((view.clock, &run.explanation), (PlayClock::Done, &run.scenario.explanation));
+    assert_eq!(run.explanation, run.scenario.explanation);
     assert_eq!(run.lanes[0].options, "bunqueue on Onceover, TTL 1.5s, delay 3s");
     assert_eq!(run.lanes[2].figures.counts, "5 jobs, 4 removed");
 }

@@ -2,7 +2,6 @@
 
 use onceover_explain::api::scenario::Scenario;
 use std::ops::RangeInclusive;
-use std::time::Duration;
 
 /// More lanes do not fit side by side in the UI.
 pub const LANES_MAX: usize = 3;
@@ -14,8 +13,6 @@ pub const HISTORY_ADDS_MAX: usize = 2_000;
 pub const RECORDED_STEPS_MAX: usize = 8_000;
 /// The longest recording, and its longest TTL, delay and run time: 45 days.
 pub const RECORDED_MS_MAX: u32 = 45 * 86_400_000;
-/// A recording that is played skips all but this much of a pause.
-pub const RECORDED_PAUSE_MS_MAX: i64 = 1_000;
 /// Log lines per run. The oldest are dropped.
 pub const LINES_MAX: usize = 600;
 /// Maximum simulated duration of a run.
@@ -34,19 +31,8 @@ pub const TEXT_CHARS_MAX: usize = 400;
 pub const PAYLOAD_CHARS_MAX: usize = 24;
 /// Size limit of a scenario file, large enough for any valid scenario.
 pub const FILE_BYTES_MAX: usize = 1 << 20;
-/// Allowed multiples of real time.
-pub const SPEEDS: [u32; 3] = [1, 2, 5];
-/// A manual run with no pending events pauses this long after its last event.
-pub const AUTO_PAUSE_MS: i64 = 2_000;
-/// The most real time that one poll accounts for, so that a run stops advancing when the UI stops polling.
-pub const POLL_GAP_MAX: Duration = Duration::from_secs(2);
-/// How far a single step may advance, so that an hour-long TTL does not stretch a timeline of seconds.
-pub const STEP_MS_MAX: i64 = 60_000;
-/// Concurrent sessions. The least recently polled session is evicted first.
-pub const SESSIONS_MAX: usize = 8;
-/// A session expires after this long without a poll.
-pub const SESSION_IDLE_MAX: Duration = Duration::from_secs(15 * 60);
-pub const SESSION_NAME_MAX: usize = 64;
+/// How long a run that outgrows its scenario continues after the last change to a job.
+pub const END_MARGIN_MS: i64 = 300;
 
 /// The limits that are higher for a recording.
 #[derive(Clone, Copy)]

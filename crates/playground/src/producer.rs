@@ -43,7 +43,7 @@ pub fn build_add(lane: &LaneSpec, queue: &str, key: &str, data: Payload, is_reco
     Add { spec: spec.into(), custom_id, dedup_key, data: Some(data), notes: None }
 }
 
-fn dedup_request(lane: &LaneSpec) -> DedupRequest {
+pub fn dedup_request(lane: &LaneSpec) -> DedupRequest {
     let strategy = lane.strategy;
     let ttl_ms = lane.ttl_ms.filter(|ttl| *ttl > 0 || !lane.rules.table().ignores_zero_ttl);
     DedupRequest {

@@ -57,7 +57,7 @@ fn validate_lane(lane: &LaneSpec, limits: Limits) -> Result<(), String> {
     }
 }
 
-pub fn validate_worker(worker: &WorkerSpec, limits: Limits) -> Result<(), String> {
+fn validate_worker(worker: &WorkerSpec, limits: Limits) -> Result<(), String> {
     validate_range("durationMs", worker.duration_ms, WORK_MS_MIN..=limits.length_ms)?;
     validate_range("failEvery", worker.fail_every, 0..=100)?;
     validate_range("leaseMs", worker.lease_ms, LEASE_MS)
@@ -113,7 +113,7 @@ fn validate_step(step: &ScriptStep, scenario: &Scenario) -> Result<(), String> {
     }
 }
 
-pub fn validate_add(v: u32, key: Option<&str>, queue: Option<&str>) -> Result<(), String> {
+fn validate_add(v: u32, key: Option<&str>, queue: Option<&str>) -> Result<(), String> {
     validate_range("v", v, 1..=u32::MAX)?;
     if let Some(key) = key {
         validate_length("key", key, KEY_CHARS_MAX)?;

@@ -1,11 +1,9 @@
 //! Tests the results of the built-in scenarios and the parsing of scenario files.
 use super::scenario::parse;
-use super::session::Session;
 use crate::scenario::Validate;
-use onceover_backend::Instant;
 use onceover_engine::model::key::DecisionCode;
 use onceover_explain::api::scenario::{RuleSet, Scenario};
-use onceover_explain::api::view::{JobState, LaneEnding, LaneView, PlayClock, PlayRun};
+use onceover_explain::api::view::{JobState, LaneEnding, LaneView, PlayRun};
 
 fn builtin() -> Vec<Scenario> {
     super::builtin::scenarios(RuleSet::Onceover)
@@ -22,14 +20,7 @@ fn run_to_end(id: &str) -> PlayRun {
 /// Validates a scripted scenario and runs it to its end.
 pub fn play(scenario: Scenario) -> PlayRun {
     scenario.validate().unwrap();
-    let mut session = Session::new(scenario, 1, Instant::now());
-    for _ in 0..1_000 {
-        session.step();
-        if session.view(Some(session.revision())).clock == PlayClock::Done {
-            return *session.view(None).run.unwrap();
-        }
-    }
-    panic!("the scenario did not finish");
+    super::simulation::run(&scenario, None, false)
 }
 
 /// Returns each lane's title, its counts (jobs, runs, deduplicated, removed, rejected) and the last version that ran.

@@ -3,6 +3,7 @@
 //! Job states and keys are read from the engine after every step, so the timeline shows the engine's actual state. Adds
 //! are explained in the words of the add log, adjusted to the lane's rule set.
 
+use super::caption::{CaptionedAdd, Captions};
 use super::differences::{AddOutcome, Run};
 use super::payloads::Payloads;
 use super::{describe, explain, producer};
@@ -43,6 +44,7 @@ pub struct Timeline {
     pub outcomes: Vec<AddOutcome>,
     /// The attempts, in order.
     pub runs: Vec<Run>,
+    pub captions: Captions,
     lines: Vec<PlayLine>,
 }
 
@@ -115,11 +117,12 @@ impl Timeline {
         std::mem::take(&mut self.lines)
     }
 
-    /// Returns whether a TTL or a job's delay has yet to expire.
-    pub fn has_pending_events(&self) -> bool {
-        let delayed = |job: &TrackedJob| job.view.spans.last().is_some_and(|span| span.state == JobState::Delayed);
-        self.bands.iter().any(|band| band.view.to.is_none() && band.view.until.is_some())
-            || self.jobs.iter().any(|job| job.view.end.is_none() && delayed(job))
+    /// Returns the latest event, or the answer of a finished run.
+    pub fn caption(&self, jobs: &[LaneJob], is_finished: bool) -> (String, Option<bool>) {
+        if is_finished {
+            return self.captions.answer(jobs, &self.runs, &self.payloads);
+        }
+        (self.captions.latest.clone(), None)
     }
 
     /// Returns the unfinished jobs with their payload versions.
@@ -130,10 +133,6 @@ impl Timeline {
     /// Returns when the TTLs of the held keys expire.
     pub fn expirations(&self) -> impl Iterator<Item = i64> {
         self.bands.iter().filter(|band| band.view.to.is_none()).filter_map(|band| band.view.until)
-    }
-
-    pub fn has_live_job(&self) -> bool {
-        self.jobs.iter().any(|job| job.view.end.is_none())
     }
 
     /// Returns the payload versions of the unfinished jobs.
@@ -172,10 +171,21 @@ impl Timeline {
         }
     }
 
-    /// Formats a job as its payload and short ID.
+    /// Names a job by its payload, as the picture does.
     pub fn job_label(&self, id: &JobId) -> String {
-        let short_id = words::short_id(&producer::displayed_id(self.rules, id));
-        self.version_of(id).map_or_else(|| short_id.clone(), |v| format!("{} ({short_id})", self.payloads.name(v)))
+        self.version_of(id).map_or_else(|| words::short_id(id), |v| self.payloads.name(v))
+    }
+
+    /// Replaces the generated job IDs in the explanation of an add with payload labels.
+    fn with_labels(&self, mut text: String, record: &AddRecord) -> String {
+        let owner = record.decision.owner.as_ref().map(|owner| &owner.id);
+        let freed = record.decision.freed.as_ref().map(|freed| &freed.owner_id);
+        for id in [record.decision.job.as_ref(), owner, freed].into_iter().flatten() {
+            if record.add.custom_id.is_none() {
+                text = text.replace(&words::short_id(id), &self.job_label(id));
+            }
+        }
+        text
     }
 
     fn version_of(&self, id: &JobId) -> Option<u32> {
@@ -210,6 +220,8 @@ impl Timeline {
         if !follows {
             self.outcomes.push(AddOutcome::new(self.rules, &displayed, v));
         }
+        let owner_v = record.decision.owner.as_ref().and_then(|owner| self.version_of(&owner.id));
+        let mut job = None;
         if let (Some(key), Some(id)) = (record.decision.generation, &record.decision.job)
             && !words::is_deduplicated(record.decision.code)
         {
@@ -220,17 +232,21 @@ impl Timeline {
                 spans: Vec::new(),
                 end: None,
             };
+            job = Some(self.jobs.len());
             self.jobs.push(TrackedJob { key, id: id.clone(), finished: None, delivery: None, view });
         }
-        self.push_line(record.at, Some(words::chip(decision)), why.text.clone());
+        self.captions.record_add(self.rules, &CaptionedAdd { record, v, owner_v, job }, &self.payloads);
+        let reason = self.with_labels(why.reason(), record);
+        let why = self.with_labels(why.text, record);
+        self.push_line(record.at, Some(words::chip(decision)), why.clone());
         self.adds.push(LaneAdd {
             t: record.at.0,
             v,
             decision: Some(decision),
             chip: words::chip(decision),
             warn: decision::warns(record),
-            reason: why.reason(),
-            why: why.text,
+            reason,
+            why,
             job: displayed_id,
             follows,
         });
@@ -263,7 +279,7 @@ impl Timeline {
         let text = match &event.kind {
             EventKind::Pulled => {
                 self.runs.extend(self.version_of(id).map(|v| Run { t: now.0, v }));
-                format!("A worker pulled {name}.")
+                format!("{name} started running.")
             }
             EventKind::Completed { .. } => {
                 self.record_finish(id, LaneEnding::Completed);
@@ -369,6 +385,7 @@ impl Timeline {
 
     fn push_line(&mut self, now: Timestamp, chip: Option<Chip>, text: String) {
         self.revision += 1;
+        self.captions.record_event(now.0, &text);
         self.lines.push(PlayLine { n: 0, t: now.0, lane: Some(self.lane), chip, text });
     }
 }

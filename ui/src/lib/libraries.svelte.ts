@@ -13,7 +13,7 @@ class LocalQueues {
   /** The navigation reloads these whenever the screen or the number of queues changes. */
   rows = $state.raw<QueueRow[]>([]);
   libraries = $derived(new Map(this.rows.map(({ name, library }) => [name, library])));
-  isMixed = $derived(new Set(this.libraries.values()).size > 1);
+  isMixed = $derived(new Set(this.rows.filter(({ name }) => !isSample(name)).map(({ library }) => library)).size > 1);
 }
 
 export const localQueues = new LocalQueues();
@@ -27,9 +27,16 @@ export function libraryOf(id: string): string {
   return isBullMq(id) ? (localQueues.libraries.get(id) ?? 'BullMQ') : 'bunqueue';
 }
 
+/** Counts the local queues without the demo's, which say nothing about the user's library. */
+export function ownQueueCount(): number {
+  return (live.home?.counts.queues ?? 0) - (live.home?.demo?.queues.length ?? 0);
+}
+
+const isSample = (id: string): boolean => !!live.home?.demo?.queues.includes(id);
+
 export function usesOnlyBullMq(): boolean {
   const { home } = live;
-  return !!home?.redis.queues && home.redis.queues === home.counts.queues;
+  return !!home?.redis.queues && home.redis.queues === ownQueueCount();
 }
 
 /** Returns the port on which the local broker serves Redis clients, or null if there is none. */
@@ -37,9 +44,10 @@ export function redisPort(): number | null {
   return live.home && (live.home.redis.shared ? live.home.port : live.home.redis.port);
 }
 
-/** Names a queue's library if several are in use, and its database unless that is 0. */
+/** Marks a sample queue, or names a queue's library if several are in use, and its database unless that is 0. */
 export function queueBadge(id: string, withLibrary = localQueues.isMixed): string {
   if (route.place.at || !id) return '';
+  if (isSample(id)) return 'demo';
   const database = databaseOf(id);
   return [withLibrary && libraryOf(id), database && `db ${database}`].filter(Boolean).join(', ');
 }

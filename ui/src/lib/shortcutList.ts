@@ -46,8 +46,11 @@ const PLAYGROUND: Shortcut[] = [
   ['1 or 2 or 3', 'Select a lane'],
   ['R', 'Run or pause'],
   ['S', 'Step'],
-  ['0', 'Reset'],
-  ['→ or ←', 'Next or previous step, in full screen'],
+  ['0 or Home', 'Go to the start'],
+  ['End', 'Show the answer'],
+  ['→ or ←', 'Next or previous step, or move the focused add'],
+  ['Delete', 'Delete the selected add'],
+  ['Z or Shift Z', 'Undo or redo'],
 ];
 
 const canChange = (capability: Capability): boolean => !live.readOnly && supports(capability);

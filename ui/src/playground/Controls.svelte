@@ -1,11 +1,12 @@
-<!-- @component What one can do in a run: add into all lanes, move the clock, and be the worker. -->
+<!-- @component Inserts an add or a worker action at the current position, and sets up the worker. -->
 <script lang="ts">
   import type { WorkerAction } from '../bindings/WorkerAction';
   import type { WorkerSpec } from '../bindings/WorkerSpec';
   import Icon from '../components/Icon.svelte';
   import Select from '../controls/Select.svelte';
   import { visible } from '../lib/format';
-  import { play } from './play.svelte';
+  import { nextVersion, withWorker } from './edits';
+  import { play, START } from './play.svelte';
   import { durations } from './strategies';
 
   /** What the next add carries; empty fields mean the scenario's own, and the version after the newest. */
@@ -28,7 +29,6 @@
     },
   ];
   const SPEEDS = [1, 2, 5].map((value) => ({ value, label: `${value}×` }));
-  const TAKES = [100, 300, 500, 800, 1_200, 1_500, 3_000, 5_000, 10_000];
   const LEASES = [2_000, 4_000, 5_000, 10_000, 30_000];
   const FAILS = [
     { value: 0, label: 'No failures' },
@@ -38,7 +38,7 @@
     { value: 5, label: 'Fail every 5th' },
   ];
 
-  const worker = $derived(play.run?.scenario.worker);
+  const worker = $derived(play.scenario?.worker);
   const payloads = $derived(play.run?.scenario.payloads ?? []);
   const lanes = $derived(play.run?.lanes ?? []);
   const reached = $derived(play.lane === null ? lanes : lanes.slice(play.lane, play.lane + 1));
@@ -47,7 +47,7 @@
   const can = (what: WorkerAction) => (what === 'pickUp' ? ready > 0 : held > 0);
 
   function set(change: Partial<WorkerSpec>) {
-    if (worker) void play.setWorker({ ...worker, ...change });
+    if (play.scenario) play.edit(withWorker(play.scenario, change));
   }
 </script>
 
@@ -72,7 +72,7 @@
         <input
           class="field v"
           inputmode="numeric"
-          placeholder={String((play.run?.newestV ?? 0) + 1)}
+          placeholder={String(play.scenario ? nextVersion(play.scenario) : 1)}
           data-testid="playground.v"
           bind:value={next.v}
         />
@@ -98,24 +98,11 @@
       <button
         class="btn"
         type="button"
-        title="Advance to the next event (S)"
-        disabled={play.view?.clock === 'done'}
-        data-testid="playground.step"
-        onclick={() => play.act({ do: 'step' })}>Step</button
-      >
-      <button
-        class="btn"
-        type="button"
-        title="Reset to the start (0)"
+        title="Go to the start (0)"
         data-testid="playground.reset"
-        onclick={() => play.act({ do: 'reset' })}>Reset</button
+        onclick={() => play.seek(START)}>Rewind</button
       >
-      <Select
-        label="Speed"
-        testid="playground.speed"
-        options={SPEEDS}
-        bind:value={() => play.view?.speed ?? 1, (speed) => void play.act({ do: 'speed', speed })}
-      />
+      <Select label="Speed" testid="playground.speed" options={SPEEDS} bind:value={play.speed} />
     </div>
   </div>
   {#if worker}
@@ -131,12 +118,6 @@
         Run jobs automatically
       </label>
       {#if worker.auto}
-        <Select
-          label="Run time"
-          testid="playground.runTime"
-          options={durations(TAKES, worker.durationMs, 'Run time ')}
-          bind:value={() => worker.durationMs, (durationMs) => set({ durationMs })}
-        />
         <Select
           label="Failures"
           testid="playground.failures"

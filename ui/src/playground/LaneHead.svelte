@@ -1,11 +1,11 @@
-<!-- @component A lane's rule set, strategy, TTL and delay. A change resets the run. -->
+<!-- @component A lane's rule set, strategy, TTL and delay. -->
 <script lang="ts">
   import type { LaneSpec } from '../bindings/LaneSpec';
   import type { RuleSet } from '../bindings/RuleSet';
   import MoreMenu from '../components/MoreMenu.svelte';
   import Select from '../controls/Select.svelte';
   import type { RowAction } from '../lib/rowActions.svelte';
-  import { play } from './play.svelte';
+  import { catalog } from './catalog.svelte';
   import { durations, hasKey, needsTtl, withRules, withStrategy } from './strategies';
 
   interface Props {
@@ -29,7 +29,7 @@
     { value: 'remove', label: 'Remove jobs' },
   ];
 
-  const ruleSet = $derived(play.ruleSet(spec.rules));
+  const ruleSet = $derived(catalog.ruleSet(spec.rules));
   const strategies = $derived(ruleSet?.strategies.map(({ strategy, label }) => ({ value: strategy, label })) ?? []);
   const ttls = $derived([
     ...(needsTtl(spec.strategy) ? [] : [{ value: 0, label: 'No TTL' }]),
@@ -38,7 +38,7 @@
   const delays = $derived([{ value: 0, label: 'No delay' }, ...durations(DELAYS, spec.delayMs || null, 'Delay ')]);
 
   function chooseRules(id: RuleSet) {
-    const next = play.ruleSet(id);
+    const next = catalog.ruleSet(id);
     if (next) onchange(withRules(spec, next));
   }
 </script>
@@ -57,7 +57,7 @@
     <Select
       label="Lane {at + 1} rule set"
       testid="playground.rules"
-      options={play.ruleSets.map(({ id, label }) => ({ value: id, label }))}
+      options={catalog.ruleSets.map(({ id, label }) => ({ value: id, label }))}
       bind:value={() => spec.rules, chooseRules}
     />
     <MoreMenu testid="playground.lane" label="Actions for lane {at + 1}" {actions} row={at} />

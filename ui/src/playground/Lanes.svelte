@@ -1,10 +1,11 @@
 <!-- @component The lanes under one axis, and one line below them that says what the pointer or the arrow keys are at. -->
 <script lang="ts">
-  import { tick } from 'svelte';
+  import { tick, type Snippet } from 'svelte';
   import type { LaneSpec } from '../bindings/LaneSpec';
   import type { LaneView } from '../bindings/LaneView';
   import type { PlayRun } from '../bindings/PlayRun';
   import type { RuleSet } from '../bindings/RuleSet';
+  import type { Scenario } from '../bindings/Scenario';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
   import WordMark from '../components/WordMark.svelte';
@@ -16,6 +17,8 @@
   import { settings } from '../lib/settings.svelte';
   import { connectedSystem } from '../lib/system';
   import { CHIPS } from '../lib/words';
+  import AddTrack from './AddTrack.svelte';
+  import { removeLane } from './edits';
   import LaneAxis from './LaneAxis.svelte';
   import LaneHead from './LaneHead.svelte';
   import LaneLegend from './LaneLegend.svelte';
@@ -30,22 +33,26 @@
     ROW_LABELS,
     ROW_LABELS_PX,
     seconds,
+    type Domain,
     type Thing,
   } from './layout';
+  import { catalog } from './catalog.svelte';
   import { play } from './play.svelte';
-  import { withLanes } from './share';
   import { draftOf, retainsJobId } from './strategies';
 
   interface Props {
     run: PlayRun;
     t: number;
-    note: string | null;
+    /** Has the newest edits, which `run` may still lack. */
+    scenario: Scenario;
     /** Whether each lane shows its controls instead of its title. */
     editing: boolean;
     /** Shows a lane's add as code. */
     oncode: (lane: number) => void;
+    /** Shown between the lanes and their legend. */
+    children: Snippet;
   }
-  let { run, t, note, editing, oncode }: Props = $props();
+  let { run, t, scenario, editing, oncode, children }: Props = $props();
 
   const LANES_MAX = 3;
   const canSend = (rules?: RuleSet) =>
@@ -69,11 +76,7 @@
       label: 'Remove lane',
       icon: 'trash',
       hidden: () => run.lanes.length === 1,
-      run: (at) =>
-        setLanes(
-          specs().filter((_, i) => i !== at),
-          at,
-        ),
+      run: (at) => play.edit(removeLane(scenario, at)),
     },
   ];
 
@@ -83,9 +86,12 @@
   let pointed = $state.raw<{ lane: number; thing: Thing } | null>(null);
   const payloads = $derived(run.scenario.payloads);
 
-  const retained = ({ spec }: LaneView) => retainsJobId(spec, play.ruleSet(spec.rules));
+  const retained = ({ spec }: LaneView) => retainsJobId(spec, catalog.ruleSet(spec.rules));
   const divergedAt = (at: number) => run.differences.find(({ lanes }) => lanes.includes(at))?.t;
-  const domain = $derived(domainOf(run, t));
+  let frozen = $state.raw<Domain | null>(null);
+  const domain = $derived(frozen ?? domainOf(run));
+  /** The lanes in which the latest event happened. */
+  const eventful = $derived(run.lines.filter((line) => line.t === run.lines.at(-1)?.t).map((line) => line.lane));
   // Numbers, because a new object would draw everything anew with each tick.
   const from = $derived(domain.from);
   const to = $derived(domain.to);
@@ -107,27 +113,31 @@
     root?.querySelector<HTMLElement>(`[data-testid="playground.picture"][data-lane="${at + step}"]`)?.focus();
   }
 
-  const specs = () => run.lanes.map((lane) => lane.spec);
-  const setLanes = (lanes: LaneSpec[], removed?: number) => play.setLanes(withLanes(run, lanes, removed));
+  const specs = () => scenario.lanes;
+  const setLanes = (lanes: LaneSpec[]) => play.edit({ ...scenario, lanes });
   const changed = (at: number, spec: LaneSpec) => setLanes(specs().map((old, i) => (i === at ? spec : old)));
 
   function addLane() {
     setLanes([
       ...specs(),
-      { rules: play.system, strategy: 'replace', ttlMs: null, delayMs: 0, removeWhenFinished: false },
+      {
+        rules: scenario.lanes[0]?.rules ?? 'bullmq',
+        strategy: 'replace',
+        ttlMs: null,
+        delayMs: 0,
+        removeWhenFinished: false,
+      },
     ]);
   }
 </script>
 
-{#snippet heading(id: string, text: string, detailId: string, detail: string, at?: number)}
+{#snippet heading(view: LaneView, at: number)}
   <div class="heading">
-    <p class="text-lg" data-testid="playground.{id}">{text}</p>
-    <p class="sub" data-testid="playground.{detailId}">
-      {#if at === undefined}{detail}{:else}{#each detail.match(/[^,]+,? ?/g) ?? [] as part, i (i)}<span class="part"
-            >{part}</span
-          >{/each}{/if}
+    <p class="text-lg" data-testid="playground.name">{view.title}</p>
+    <p class="sub" data-testid="playground.options">
+      {#each view.options.match(/[^,]+,? ?/g) ?? [] as part, i (i)}<span class="part">{part}</span>{/each}
     </p>
-    {#if real && at !== undefined}
+    {#if real}
       <p class="sub">
         {at === 0 && run.explanation.length > 0 ? 'Baseline · ' : ''}<button
           class="link"
@@ -142,20 +152,18 @@
 
 <div class:editing bind:this={root}>
   <div class="lane axis">
+    <span class="tools num t2" data-testid="playground.clock" data-clock={play.clock}
+      >t={seconds(Math.round(t / 100) * 100)}</span
+    >
+    <div bind:clientWidth={width}><LaneAxis ticks={axis} {width} /></div>
+    <span class="t3">Drag an add, or click to insert one.</span>
     <div class="tools">
-      <span class="num t2" data-testid="playground.clock" data-clock={play.view?.clock}
-        >t={seconds(Math.round(t / 100) * 100)}</span
-      >
-      {#if editing && run.lanes.length < LANES_MAX}
+      <p class="text-lg grow">Adds</p>
+      {#if editing && scenario.lanes.length < LANES_MAX}
         <button class="btn ghost small" type="button" data-testid="playground.more" onclick={addLane}>
           <Icon name="plus" size={12} /> Add lane
         </button>
       {/if}
-    </div>
-    <span></span>
-    <LaneAxis ticks={table ? [] : axis} {width} />
-    <div class="tools">
-      <span class="t2">Result</span>
       <button
         class="btn ghost small"
         type="button"
@@ -164,6 +172,7 @@
         onclick={() => (table = !table)}>{table ? 'Timeline view' : 'Table view'}</button
       >
     </div>
+    <AddTrack {scenario} {domain} ondrag={(isDragging) => (frozen = isDragging ? domain : null)} />
   </div>
   {#each run.lanes as view, at (at)}
     <section
@@ -182,7 +191,7 @@
           onchoose={() => play.chooseLane(at)}
           onchange={(spec) => changed(at, spec)}
         />
-      {:else}{@render heading('name', view.title, 'options', view.options, at)}{/if}
+      {:else}{@render heading(view, at)}{/if}
       {#if table}
         <span></span>
         <LaneTable lane={view} {at} {t} {payloads} retained={retained(view)} />
@@ -190,7 +199,7 @@
         <svg class="rows" width={ROW_LABELS_PX} height={LANE_PX} aria-hidden="true">
           {#each ROW_LABELS as [label, y] (label)}<text x={ROW_LABELS_PX} {y} text-anchor="end">{label}</text>{/each}
         </svg>
-        <div class="paper" bind:clientWidth={width}>
+        <div class="paper">
           <LanePicture
             lane={view}
             name="Lane {at + 1}, {view.title}. {view.figures.ran}."
@@ -209,10 +218,23 @@
           />
         </div>
       {/if}
-      {@render heading('ran', view.figures.ran, 'counts', view.figures.counts)}
+      <div class="heading result">
+        <p class="text-lg" data-testid="playground.ran">{view.figures.ran}</p>
+        <p class="sub" data-testid="playground.counts">{view.figures.counts}</p>
+        <p
+          class="caption"
+          class:t3={!run.isFinished && !eventful.includes(at)}
+          aria-live={play.isRunning || frozen ? 'off' : 'polite'}
+          data-newest-last={view.isNewestLast}
+          data-testid="playground.caption"
+        >
+          <Sentence text={view.caption} />
+        </p>
+      </div>
     </section>
   {/each}
 </div>
+{@render children()}
 <div class="telling" data-testid="playground.said">
   {#if !said && !table}
     <LaneLegend lanes={run.lanes} isToScale={!real} />{/if}
@@ -221,14 +243,14 @@
       <span class="t3 num">t={seconds(pointed.thing.t)} · {lane.title} ·</span>
       {#if add}<WordMark word={CHIPS[add.chip]} warn={add.warn} />{/if}
       <Sentence text={said} />
-    {:else if note}<span class="t2" data-testid="playground.note">{note}</span>{/if}
+    {/if}
   </p>
 </div>
 
 <style>
   .lane {
     display: grid;
-    grid-template-columns: var(--head, 150px) 20px minmax(0, 1fr) 160px;
+    grid-template-columns: var(--head, 140px) 20px minmax(0, 1fr) 212px;
     gap: 0 var(--s3);
     padding: 0 var(--s2) 0 var(--s4);
     border-top: 1px solid var(--line);
@@ -247,7 +269,7 @@
   }
   .lane.axis {
     align-items: center;
-    min-height: 28px;
+    padding-block: 2px 4px;
     background: var(--bg2);
     font-size: 12px;
   }
@@ -268,14 +290,31 @@
     box-shadow: 1px 0 var(--line);
   }
   .tools {
+    grid-column: span 2;
     display: flex;
     align-items: center;
-    justify-content: space-between;
+    padding-right: var(--s2);
+  }
+  /* The result stays in place while its caption changes. */
+  .result {
+    align-self: start;
+    padding-block: var(--s2) 2px;
+  }
+  .caption {
+    margin-top: 2px;
+    line-height: 17px;
+    text-wrap: balance;
+  }
+  .caption[data-newest-last='true'] {
+    color: var(--ok);
+  }
+  .caption[data-newest-last='false'] {
+    color: var(--warn);
   }
   .telling {
     display: grid;
     align-content: safe center;
-    /* Two lines at every width: what is said must not push the buttons away from under the pointer. */
+    /* Two lines at every width: pointing at a lane must not move the text below. */
     height: 37px;
     padding: 0 var(--s4);
     overflow-y: auto;

@@ -5,7 +5,9 @@
   import { visible } from '../lib/format';
   import { route } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
-  import { play, present, presentation } from './play.svelte';
+  import { catalog } from './catalog.svelte';
+  import { END, play, START } from './play.svelte';
+  import { present, presentation } from './presentation.svelte';
 
   interface Props {
     editing: boolean;
@@ -16,12 +18,18 @@
   let { editing = $bindable(), onscenario, onshare, onrules }: Props = $props();
 
   const scenarios = $derived.by(() => {
-    const current = play.run?.scenario;
-    const unlisted = current && !play.original(current.id) ? [current] : [];
-    const all = [...unlisted, ...play.files.list, ...play.scenarios];
+    const current = play.scenario;
+    const unlisted = current && !catalog.original(current.id) ? [current] : [];
+    const all = [...unlisted, ...catalog.files.list, ...catalog.lessons];
     return all.map(({ id, title }) => ({ value: id, label: visible(id === current?.id ? current.title : title) }));
   });
-  const chosen = $derived(route.place.params.s ?? play.run?.scenario.id ?? '');
+  const chosen = $derived(route.place.params.s ?? play.scenario?.id ?? '');
+
+  /** Starts a finished lesson over, so that the class sees its question first. */
+  function togglePresentation() {
+    if (!presentation.on && play.position === END) play.seek(START);
+    present(!presentation.on);
+  }
 </script>
 
 <div class="bar ruled">
@@ -35,12 +43,13 @@
       bind:value={() => chosen, onscenario}
     />
   </div>
-  {#if play.scenarios.some(({ id }) => id === chosen)}
+  {#if play.isChanged}<span class="badge tone-gray">Edited</span>{/if}
+  {#if catalog.lesson(chosen)}
     <Select
       label="Library"
       testid="playground.library"
-      options={play.ruleSets.map(({ id, label }) => ({ value: id, label }))}
-      bind:value={() => settings.lessonRules ?? play.system, onrules}
+      options={catalog.ruleSets.map(({ id, label }) => ({ value: id, label }))}
+      bind:value={() => settings.lessonRules ?? 'bullmq', onrules}
     />
   {/if}
   {#if !presentation.on}
@@ -50,13 +59,13 @@
       type="button"
       aria-pressed={editing}
       disabled={!play.run}
-      title="Change the lanes, or add jobs by hand"
+      title="Change the lanes and the worker"
       data-testid="playground.edit"
       onclick={() => (editing = !editing)}>Edit</button
     >
     <button class="btn ghost" type="button" data-testid="playground.share" onclick={onshare}>Share…</button>
   {/if}
-  <button class="btn ghost" type="button" data-testid="playground.present" onclick={() => present(!presentation.on)}
+  <button class="btn ghost" type="button" data-testid="playground.present" onclick={togglePresentation}
     >{presentation.on ? 'Exit' : 'Full screen'}</button
   >
 </div>

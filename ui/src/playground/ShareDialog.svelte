@@ -9,8 +9,9 @@
   import { saveFile } from '../lib/export';
   import { readText } from '../lib/readText';
   import LaneCode from './LaneCode.svelte';
-  import { FILES_MAX, play } from './play.svelte';
-  import { saveSlide, scenarioFileName, scenarioText, sharingWarning } from './share';
+  import { catalog, FILES_MAX } from './catalog.svelte';
+  import { play } from './play.svelte';
+  import { saveSlide, scenarioFileName, scenarioText } from './share';
   import { slideOf } from './slide';
 
   export type ShareTab = 'file' | 'image' | 'code';
@@ -81,7 +82,7 @@
         >
       {/each}
     </div>
-    {#if shows !== 'code' && run.explanation.length > 0 && play.isChanged(run.scenario)}
+    {#if shows !== 'code' && run.explanation.length > 0 && play.isChanged}
       <p class="warn" data-testid="playground.share.outdated">
         The explanation was written before your changes. Check it in the scenario's JSON before you share it.
       </p>
@@ -102,10 +103,8 @@
       {/if}
     {:else}
       <p class="t2">
-        {sharingWarning(run) ||
-          `Anyone who opens this file sees the same run${run.played.length > 0 ? ', including your manual actions' : ''}.`}
-        To open a shared scenario, paste it over the JSON below or drop its file on the playground. The scenario menu keeps
-        the last {FILES_MAX} that you opened.
+        Anyone who opens this file sees the same run. To open a shared scenario, paste it over the JSON below or drop
+        its file on the playground. The scenario menu keeps the last {FILES_MAX} that you opened.
       </p>
       <JsonEditor bind:value={written} label="Scenario JSON" testid="playground.share.text" />
       {#if failure?.written === written}
@@ -128,12 +127,12 @@
       <button class="btn" type="button" data-testid="playground.share.open" onclick={() => input?.click()}>
         Open file…
       </button>
-      {#if play.files.get(run.scenario.id)}
+      {#if catalog.files.get(run.scenario.id)}
         <button
           class="btn"
           type="button"
           data-testid="playground.share.remove"
-          onclick={() => play.removeFile(run.scenario.id)}>Remove from menu</button
+          onclick={() => catalog.removeFile(run.scenario.id)}>Remove from menu</button
         >
       {/if}
       <button

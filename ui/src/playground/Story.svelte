@@ -1,54 +1,34 @@
-<!-- @component The answer below the lanes, and the way back from an edited scenario. -->
+<!-- @component The text below the lanes: the current step's note, or at the end the explanation. -->
 <script lang="ts">
   import type { PlayRun } from '../bindings/PlayRun';
   import Sentence from '../components/Sentence.svelte';
+  import { catalog } from './catalog.svelte';
   import { answerOf } from './labels';
-  import { play, presentation } from './play.svelte';
+  import { play } from './play.svelte';
+  import { presentation } from './presentation.svelte';
 
   let { run }: { run: PlayRun } = $props();
 
-  const original = $derived(play.original(run.scenario.id));
-  const isUnanswered = $derived(
-    presentation.on && run.scenario.script.length > 0 && run.played.length === 0 && play.view?.clock !== 'done',
-  );
-  /** The latest step, in one line for each lane. An add says more than the pull that follows it. */
-  const steps = $derived.by(() => {
-    const latest = play.isRunning ? [] : run.lines.filter(({ t }) => t === run.lines.at(-1)?.t);
-    const byLane = [null, ...run.lanes.keys()].map((lane) => latest.filter((line) => line.lane === lane));
-    return byLane.flatMap((lines) => lines.find((line) => line.chip) ?? lines[0] ?? []);
-  });
+  const notes = $derived(run.lines.filter(({ t, lane }) => lane === null && t === run.lines.at(-1)?.t));
 </script>
 
 <div class="story" aria-live="polite">
-  {#if isUnanswered}
-    {#each steps as { n, lane, text } (n)}
-      <p data-testid="playground.stepText">
-        {#if lane !== null}<b>{run.lanes[lane]?.title}:</b>{/if}
-        <Sentence {text} />
-      </p>
-    {/each}
-    <p class="sub">→ next step · ← previous step · Space to play</p>
-  {/if}
-  {#each play.isRunning || isUnanswered ? [] : answerOf(run) as text, i (i)}
+  {#each run.isFinished ? [] : notes as { n, text } (n)}
+    <p data-testid="playground.note"><Sentence {text} /></p>
+  {/each}
+  {#each run.isFinished ? answerOf(run) : [] as text, i (i)}
     <p data-testid="playground.explanation"><Sentence {text} /></p>
   {/each}
-  {#if original && play.isChanged(run.scenario)}
-    {#if run.explanation.length > 0}
-      <p class="sub" data-testid="playground.outdated">This explanation was written before your changes.</p>
-    {/if}
+  {#if presentation.on && !run.isFinished}
+    <p class="sub">→ next step · ← previous step · Space to play · End to show the answer</p>
   {/if}
-  {#if original && play.isChanged(run.scenario) && !presentation.on}
-    {#if !play.keepsEdits(original.id)}
-      <p class="sub" data-testid="playground.unsaved">
-        Changes to a lesson are not kept. Use Share… to save them as a file.
-      </p>
-    {/if}
-    <button
-      class="btn"
-      type="button"
-      data-testid="playground.restore"
-      onclick={() => play.act({ do: 'show', scenario: original })}>Restore scenario</button
-    >
+  {#if play.isChanged && run.explanation.length > 0 && !catalog.isReserved(run.scenario.id)}
+    <p class="sub" data-testid="playground.outdated">This explanation was written before your changes.</p>
+  {/if}
+  {#if play.isChanged && !presentation.on && !catalog.keepsEdits(run.scenario.id)}
+    <p class="sub" data-testid="playground.unsaved">
+      Your changes last until you open another scenario. Use Share… to save them as a file.
+    </p>
   {/if}
 </div>
 

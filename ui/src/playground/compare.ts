@@ -3,7 +3,8 @@ import type { KeyHistoryQuery } from '../bindings/KeyHistoryQuery';
 import { ask } from '../lib/live.svelte';
 import { currentTarget, go, watchPlace } from '../lib/route.svelte';
 import { toasts } from '../lib/toasts.svelte';
-import { COMPARED_ID, COMPARED_KEY, play } from './play.svelte';
+import { COMPARED_ID, COMPARED_KEY } from './catalog.svelte';
+import { play } from './play.svelte';
 
 export async function compareInPlayground(query: KeyHistoryQuery): Promise<void> {
   const target = currentTarget();
@@ -12,7 +13,7 @@ export async function compareInPlayground(query: KeyHistoryQuery): Promise<void>
     (reason: Error) => void toasts.error(reason.message),
   );
   if (!scenario || !isStillHere()) return;
-  if (!(await play.act({ do: 'show', scenario })) || !isStillHere()) return;
+  play.open(scenario);
   sessionStorage.setItem(COMPARED_KEY, target);
   go('playground', { s: COMPARED_ID });
 }

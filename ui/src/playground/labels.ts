@@ -71,9 +71,13 @@ export function shortened(text: string, max: number): string {
   return `${characters.join('')}…`;
 }
 
-/** Returns the scenario's explanation. A run that has none is explained by where its systems diverged. */
-export const answerOf = ({ explanation, differences }: PlayRun): string[] =>
-  explanation.length > 0 ? explanation : differences.map(({ text }) => text);
+/** Returns the scenario's explanation. A run that has none is explained by where its systems diverged, or by its options. */
+export function answerOf({ explanation, differences, lanes }: PlayRun): string[] {
+  if (explanation.length > 0) return explanation;
+  if (differences.length > 0) return differences.map(({ text }) => text);
+  const hasOneSystem = lanes.every(({ spec }) => spec.rules === lanes[0]?.spec.rules);
+  return [...new Set(lanes.map(({ title, rule }) => (hasOneSystem ? rule : `${title}: ${rule}`)))];
+}
 
 /** Returns the decisions and the shapes that occur in the lanes, for a legend. Each shape has an ID and a label. */
 export function legendOf(lanes: Lane[]): { words: Word[]; shapes: [id: string, label: string][] } {

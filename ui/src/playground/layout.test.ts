@@ -140,16 +140,9 @@ it('bands of one key share a line, different keys at once do not', () => {
   expect(two[0]!.y).not.toBe(two[1]!.y);
 });
 
-it('shows the whole script, then as much as is needed, and a minute at most', () => {
-  const script = [{ atMs: 0, act: { do: 'add' as const, v: 1, key: null, queue: null }, note: null }];
-  const scripted = playRun({}, { script, lengthMs: 9_500 });
-  expect(domainOf(scripted, 0)).toEqual({ from: 0, to: 9_500 });
-  expect(domainOf(scripted, 9_500)).toEqual({ from: 0, to: 9_500 });
-  expect(domainOf(scripted, 9_600)).toEqual({ from: 0, to: 12_000 });
-  const custom = playRun({});
-  expect(domainOf(custom, 0)).toEqual({ from: 0, to: 6_000 });
-  expect(domainOf(custom, 90_000)).toEqual({ from: 31_000, to: 91_000 });
-  expect(domainOf(playRun({ lanes: [playLane({ keys: [key(0, null, { until: 3_600_000 })] })] }), 0).to).toBe(6_000);
+it('shows the whole run, and leaves room in the custom scenario', () => {
+  expect(domainOf(playRun({ endMs: 90_000 }))).toEqual({ from: 0, to: 90_000 });
+  expect(domainOf(playRun({ endMs: 500 }))).toEqual({ from: 0, to: 6_000 });
 });
 
 it('the axis has whole numbers with room for them', () => {
@@ -202,7 +195,7 @@ it('says what a bar and a band mean', () => {
     { state: 'waiting', from: 5_000, to: null, workerGone: null },
   ];
   expect(jobText(job(0, null, { spans }), 5_500)).toBe(
-    'v1 (…a1b2c3) in q: waiting for 400ms, active for 4.6s (worker crashed at 1.0s), waiting for 500ms, not finished yet.',
+    'v1 in q: waiting for 400ms, active for 4.6s (worker crashed at 1.0s), waiting for 500ms, not finished yet.',
   );
   expect(jobText(job(0, 300, { end: { t: 300, how: 'removed' } }), 900)).toContain('removed at 0.3s.');
   expect(keyText(key(400, null, { until: 8_400, ownerEnded: 900 }))).toBe(

@@ -6,7 +6,7 @@ import type { LaneEnding } from '../bindings/LaneEnding';
 import type { LaneJob } from '../bindings/LaneJob';
 import type { LaneKey } from '../bindings/LaneKey';
 import type { PlayRun } from '../bindings/PlayRun';
-import { shortId, span, took, visible } from '../lib/format';
+import { span, took, visible } from '../lib/format';
 import { STATES } from '../lib/words';
 import { eventTicks, knotsOf, positionOf, type Knot, type Tick } from './eventAxis';
 import {
@@ -36,8 +36,8 @@ export const ROW_LABELS = [
   ['Key', LANE_PX - 4],
 ] as const;
 
-/** Longest stretch of time in one picture, in ms; older things leave at the left. */
-const SPAN_MAX_MS = 60_000;
+/** Later times are formatted as hours, minutes and seconds. */
+const SECONDS_MAX_MS = 600_000;
 const SPAN_MIN_MS = 6_000;
 /** Icons of adds closer than this stand at different levels, in px. */
 const MARK_PX = 13;
@@ -78,22 +78,11 @@ export function realDomain(times: number[], from: number, to: number, startedAt:
   return { from, to, real: { knots, startedAt } };
 }
 
-/** The stretch of time that is shown. It grows in steps, so that the picture does not creep while the clock runs. */
-export function domainOf(run: PlayRun, t: number): Domain {
-  const { recording, lengthMs } = run.scenario;
-  if (recording) return realDomain(run.times ?? [], 0, Math.max(lengthMs, t), recording.startedAt);
-  const scripted = run.scenario.script.length > 0 ? run.scenario.lengthMs : 0;
-  const ends = run.lanes.flatMap((lane) => lane.keys.filter((key) => key.to === null).map((key) => key.until ?? 0));
-  // At most 4 s beyond the present: a deduplication window of an hour would squeeze everything else.
-  const tail = Math.min(Math.max(0, ...ends), t + 4_000);
-  const needed = Math.max(scripted || SPAN_MIN_MS, t > scripted ? Math.max(t + 500, tail) : 0);
-  const to = t > scripted ? roundUp(needed) : needed;
-  return { from: Math.max(0, to - SPAN_MAX_MS), to };
-}
-
-function roundUp(ms: number): number {
-  const step = ms <= 20_000 ? 2_000 : ms <= SPAN_MAX_MS ? 5_000 : 1_000;
-  return Math.ceil(ms / step) * step;
+/** Returns the whole run, so that the axis stands still while the position moves. */
+export function domainOf({ scenario, times, endMs }: PlayRun): Domain {
+  if (scenario.recording) return realDomain(times, 0, endMs, scenario.recording.startedAt);
+  // The custom scenario leaves room for more adds.
+  return { from: 0, to: scenario.id === 'custom' || endMs === 0 ? Math.max(endMs, SPAN_MIN_MS) : endMs };
 }
 
 /** Ticks of the time axis, as close as their labels allow. */
@@ -111,7 +100,7 @@ export function axisOf(domain: Domain, width: number, utc = false): Tick[] {
 
 /** Formats a time on the run's clock: `2.1s`, or `2.15s` where a tenth is not enough, and `24:00:03` in a long recording. */
 export function seconds(ms: number): string {
-  if (ms > 10 * SPAN_MAX_MS) return `${Math.floor(ms / 3_600_000)}${new Date(ms).toISOString().slice(13, 19)}`;
+  if (ms > SECONDS_MAX_MS) return `${Math.floor(ms / 3_600_000)}${new Date(ms).toISOString().slice(13, 19)}`;
   return `${(ms / 1000).toFixed(ms % 100 === 0 ? 1 : 2)}s`;
 }
 
@@ -404,7 +393,7 @@ export function thingsOf(lane: Lane): Thing[] {
   return things.sort((a, b) => a.t - b.t || kinds.indexOf(a.kind) - kinds.indexOf(b.kind) || a.index - b.index);
 }
 
-/** A job's life in words: `v3 (…a1b2c3): waiting for 400ms, active for 1.2s, completed at 2.8s.` */
+/** A job's life in words: `v3 in mail: waiting for 400ms, active for 1.2s, completed at 2.8s.` */
 export function jobText(job: LaneJob, t: number, payloads: string[] = [], time = seconds): string {
   const spans = spansOf(job).map(({ state, from, to, workerGone }) => {
     const gone = workerGone === null ? '' : ` (worker crashed at ${seconds(workerGone)})`;
@@ -416,7 +405,7 @@ export function jobText(job: LaneJob, t: number, payloads: string[] = [], time =
       : job.end.how === 'unknown'
         ? 'outcome unknown'
         : `${job.end.how === 'failed' ? 'failed permanently' : job.end.how} at ${time(job.end.t)}`;
-  return `${payloadName(payloads, job.v)} (${shortId(job.id)}) in ${visible(job.queue)}: ${spans.join(', ')}, ${end}.`;
+  return `${payloadName(payloads, job.v)} in ${visible(job.queue)}: ${spans.join(', ')}, ${end}.`;
 }
 
 /** Describes how long a key is held. `retained` marks a job ID that stays in use after its job has finished. */

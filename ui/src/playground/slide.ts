@@ -65,8 +65,7 @@ const RED_LINE = { stroke: COLORS.danger, 'stroke-width': 1.5, fill: 'none' };
 
 /** Returns the SVG document for a run that has reached time `t`. */
 export function slideOf(run: PlayRun, t: number): string {
-  // The screen shows the last minute of a long run. The image shows all of it.
-  const domain = { ...domainOf(run, t), from: 0 };
+  const domain = domainOf(run);
   const heading = new Column(MARGIN, 24, TEXT_WIDTH).add(run.scenario.title, 26, COLORS.text, true);
   for (const line of run.scenario.text) heading.add(quoted(line), 18, COLORS.text2);
   const parts = [heading.markup, axis(domain, heading.y + 18)];
@@ -77,6 +76,7 @@ export function slideOf(run: PlayRun, t: number): string {
     for (const option of lane.options.split(', ')) head.add(option, 15, COLORS.text2);
     const result = new Column(RESULT_X, y + 12, RESULT_WIDTH);
     result.add(lane.figures.ran, 22, COLORS.text, true).add(lane.figures.counts, 15, COLORS.text2);
+    if (lane.caption) result.add(quoted(lane.caption), 15, COLORS.text);
     const transform = `translate(${TIMELINE_X} ${y + 6}) scale(${ZOOM})`;
     const picture = element('g', { transform, 'font-size': 11 }, timeline(run, index, domain, t));
     parts.push(rule(y), head.markup, picture, result.markup);

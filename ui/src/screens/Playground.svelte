@@ -1,9 +1,10 @@
-<!-- @component The playground: a question, the same adds in up to three lanes, and the answer. Editing reveals the other controls. -->
+<!-- @component The playground: a question, the same adds in up to three lanes, and the answer. Edit reveals the other controls. -->
 <script lang="ts">
   import { onDestroy, untrack } from 'svelte';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { composer } from '../lib/composer.svelte';
+  import { ownQueueCount } from '../lib/libraries.svelte';
   import { live } from '../lib/live.svelte';
   import { readText } from '../lib/readText';
   import { currentTarget, route, setParams } from '../lib/route.svelte';
@@ -11,27 +12,33 @@
   import { inChord, isTyping, singleKey } from '../lib/shortcuts';
   import { connectedSystem } from '../lib/system';
   import { toasts } from '../lib/toasts.svelte';
+  import { catalog, COMPARED_ID, COMPARED_KEY } from '../playground/catalog.svelte';
   import Controls, { type NextAdd } from '../playground/Controls.svelte';
+  import EditBar from '../playground/EditBar.svelte';
+  import { nextVersion } from '../playground/edits';
   import Lanes from '../playground/Lanes.svelte';
   import PlayBar from '../playground/PlayBar.svelte';
-  import { COMPARED_ID, COMPARED_KEY, play, present, presentation, setPresenting } from '../playground/play.svelte';
+  import { END, play, START } from '../playground/play.svelte';
   import PlayLog from '../playground/PlayLog.svelte';
+  import { present, presentation } from '../playground/presentation.svelte';
   import ShareDialog, { type ShareTab } from '../playground/ShareDialog.svelte';
   import Story from '../playground/Story.svelte';
 
   /** The area that is scaled to the screen: the question, three lanes and the answer. */
-  const SLIDE_WIDTH = 860;
-  const SLIDE_HEIGHT = 500;
+  const SLIDE_WIDTH = 900;
+  const SLIDE_HEIGHT = 536;
   const BAR_HEIGHT = 48;
   /** The largest scale outside full screen. */
   const ZOOM_MAX = 1.25;
-  const MANUAL_HINT = 'Press Space to add a job. Every lane receives the same add, so you can compare the strategies.';
-  /** A presenter's remote sends either pair of keys. */
-  const CLICKER_KEYS: Record<string, 'step' | 'stepBack'> = {
-    ArrowRight: 'step',
-    PageDown: 'step',
-    ArrowLeft: 'stepBack',
-    PageUp: 'stepBack',
+  const CUSTOM_HINT = 'Click the Adds row or press Space to add a job. Every lane receives the same adds.';
+  /** A presenter's remote sends either the arrow keys or the page keys. */
+  const POSITION_KEYS: Record<string, () => unknown> = {
+    ArrowRight: () => play.step(1),
+    PageDown: () => play.step(1),
+    ArrowLeft: () => play.step(-1),
+    PageUp: () => play.step(-1),
+    Home: () => play.seek(START),
+    End: () => play.seek(END),
   };
   const OURS = /^[ rs0wcf123]$/;
 
@@ -43,64 +50,59 @@
   let editing = $state(false);
   let dropping = $state(false);
   let next = $state<NextAdd>({ v: '', key: '', queue: '' });
-  /** The scenario that the address named last. */
-  let opened: string | null = null;
-  /** The scenario that is loading. The bar already shows its title, so a click on Edit applies to it. */
-  let loadingId: string | null = null;
 
   const run = $derived(play.run);
   const system = $derived(settings.lessonRules);
-  const scenarioId = $derived(run?.scenario.id);
+  const scenario = $derived(play.scenario);
+  const scenarioId = $derived(scenario?.id);
   const showsControls = $derived(editing && !presentation.on);
   /** A presenter expects Space to play. A scenario without a script has nothing to play. */
   const spaceRuns = $derived(presentation.on && run?.scenario.script.length !== 0);
   const fit = $derived(Math.min(width / SLIDE_WIDTH, (height - BAR_HEIGHT) / SLIDE_HEIGHT));
   const zoom = $derived(showsControls ? 1 : Math.max(1, Math.min(fit, presentation.on ? fit : ZOOM_MAX)));
 
-  // A scenario opens as a lesson, unless it is played by hand.
-  $effect(() => {
-    if (!scenarioId) return;
-    if (scenarioId !== loadingId) editing = false;
-    loadingId = null;
-    untrack(() => (editing ||= run?.scenario.script.length === 0 || run?.played.length !== 0));
-  });
-
   // The first lesson uses the library of the user's queues, or BullMQ if there are none. After that, only the user changes it.
   $effect(() => {
     if (system !== null || !live.overview || !connectedSystem()) return;
-    const isEmpty = !route.place.at && live.overview.counts.queues === 0;
+    const isEmpty = !route.place.at && ownQueueCount() === 0;
     setSetting('lessonRules', isEmpty ? 'bullmq' : connectedSystem());
   });
   $effect(() => {
     const rules = system;
-    if (rules) return untrack(() => play.start(rules));
+    if (rules) untrack(() => play.start(rules));
   });
-  onDestroy(() => present(false));
+  onDestroy(() => {
+    play.stop();
+    present(false);
+  });
 
   // The URL names the scenario, so links and the Back button work. The ID of a file works only in this browser.
   $effect(() => {
     const wanted = route.place.params.s;
-    if (!run || system === null || play.scenarios.length === 0 || wanted === opened) return;
-    const isOtherServers = run.scenario.id === COMPARED_ID && sessionStorage.getItem(COMPARED_KEY) !== currentTarget();
-    const scenario = play.latest(wanted) ?? (isOtherServers ? play.scenarios[0] : play.latest(run.scenario.id));
-    const isStale = opened === null && play.needsReload(scenario);
-    if (scenario && (isStale || scenario.id !== run.scenario.id || (opened !== null && scenario.id === wanted))) {
-      next.v = '';
-      if (scenario.id !== run.scenario.id) [editing, loadingId] = [false, scenario.id];
-      void play.act({ do: untrack(() => presentation.on) ? 'load' : 'show', scenario });
-    }
-    tell(scenario?.id ?? run.scenario.id);
+    if (catalog.lessons.length > 0) untrack(() => open(wanted));
   });
+  $effect(() => {
+    const id = scenarioId;
+    if (!id) return;
+    untrack(() => {
+      editing = id === 'custom' || scenario?.script.length === 0;
+      next.v = '';
+      if (catalog.lessons.length > 0) setParams({ s: id });
+    });
+  });
+
+  function open(id: string | undefined) {
+    const isOtherServers = scenarioId === COMPARED_ID && sessionStorage.getItem(COMPARED_KEY) !== currentTarget();
+    const wanted = catalog.original(id) ?? (scenario && !isOtherServers ? scenario : catalog.lessons[0]);
+    if (!wanted) return;
+    if (wanted.id !== scenarioId) play.open(wanted, presentation.on ? START : END);
+    if (wanted.id !== id) setParams({ s: wanted.id });
+  }
 
   function showCode(lane: number) {
     codeLane = lane;
     shareTab = 'code';
     share = true;
-  }
-
-  function tell(id: string) {
-    opened = id;
-    setParams({ s: id });
   }
 
   function add() {
@@ -109,24 +111,40 @@
       toasts.error('The payload version must be a positive integer. Leave it empty to use the next version.');
       return;
     }
-    void play.add(v === '' ? null : Number(v), next.key || null, next.queue || null);
+    if (!scenario) return;
+    play.perform({
+      do: 'add',
+      v: Number(v) || nextVersion(scenario),
+      key: next.key || null,
+      queue: next.queue || null,
+    });
+  }
+
+  /** Returns what a key does to the position, the undo history or full screen. */
+  function commandFor(event: KeyboardEvent, target: Element | null): (() => unknown) | undefined {
+    const isSlider = !!target?.matches('[type="range"]');
+    if (event.altKey || (isTyping(target) && !isSlider)) return undefined;
+    const hasModifier = event.ctrlKey || event.metaKey;
+    if (event.key.toLowerCase() === 'z' && (hasModifier || settings.singleKeys)) {
+      return () => (event.shiftKey ? play.redo() : play.undo());
+    }
+    if (event.key === 'Escape' && presentation.on) return () => present(false);
+    if (hasModifier || target?.closest('[role="log"]')) return undefined;
+    const isAvailable = event.key.startsWith('Page') ? presentation.on : !isSlider;
+    return isAvailable ? POSITION_KEYS[event.key] : undefined;
   }
 
   function keydown(event: KeyboardEvent) {
     if (event.defaultPrevented || share || composer.open || !run) return;
-    if (event.key === 'Escape' && presentation.on && !isTyping(event.target)) {
-      present(false);
-      event.preventDefault();
-    }
-    const step = CLICKER_KEYS[event.key];
-    if (step && presentation.on && !event.altKey && !event.metaKey && !isTyping(event.target)) {
-      if (!play.isBusy || !event.repeat) void play.act({ do: step });
+    const target = event.target instanceof Element ? event.target : null;
+    if (target?.closest('[role="dialog"], [role="menu"]')) return;
+    const command = commandFor(event, target);
+    if (command) {
+      command();
       event.preventDefault();
     }
     // The key after G names a screen.
     if (inChord() || !singleKey(event)) return;
-    const target = event.target instanceof Element ? event.target : null;
-    if (target?.closest('[role="dialog"], [role="menu"]')) return;
     const key = event.key.toLowerCase();
     // The button that opened full screen still has the focus if it was pressed with the keyboard.
     const isOnExit = spaceRuns && target?.matches('[data-testid="playground.present"]');
@@ -139,14 +157,14 @@
   }
 
   function pressed(key: string) {
-    editing ||= !presentation.on && key !== 'r';
+    editing ||= !presentation.on && !'rs0'.includes(key);
     if (key === ' ') add();
-    else if (key === 'r') void play.toggle();
-    else if (key === 's') void play.act({ do: 'step' });
-    else if (key === '0') void play.act({ do: 'reset' });
-    else if (key === 'w') void play.work('pickUp');
-    else if (key === 'c') void play.work('complete');
-    else if (key === 'f') void play.work('fail');
+    else if (key === 'r') play.toggle();
+    else if (key === 's') void play.step(1);
+    else if (key === '0') play.seek(START);
+    else if (key === 'w') play.work('pickUp');
+    else if (key === 'c') play.work('complete');
+    else if (key === 'f') play.work('fail');
     else play.chooseLane(Number(key) - 1);
   }
 
@@ -172,11 +190,8 @@
   }
 
   async function openText(text: string, onError?: (text: string) => void) {
-    const id = await play.openFile(text, onError);
-    if (id === null) return;
+    if (!(await play.openFile(text, onError))) return;
     share = false;
-    next.v = '';
-    tell(id);
   }
 </script>
 
@@ -184,7 +199,7 @@
 <svelte:document
   onfullscreenchange={() => {
     // The browser's own ways out lead out of the presentation, too.
-    if (!document.fullscreenElement) setPresenting(false);
+    if (!document.fullscreenElement) presentation.on = false;
   }}
 />
 
@@ -206,30 +221,43 @@
 >
   <PlayBar
     bind:editing
-    onrules={(rules) => {
-      opened = null;
-      setSetting('lessonRules', rules);
-    }}
+    onrules={(rules) => setSetting('lessonRules', rules)}
     onscenario={(id) => setParams({ s: id }, true)}
     onshare={() => {
       shareTab = 'image';
       share = true;
     }}
   />
-  {#if play.trouble}
+  {#if play.error}
     <p class="trouble" role="alert" data-testid="playground.trouble">
-      <Icon name="warn" /> The playground is not responding. {play.trouble} Retrying every second.
+      <Icon name="warn" /> The playground is not responding. {play.error} Retrying every second.
     </p>
   {/if}
-  {#if run}
-    {@const { text, title, script } = run.scenario}
-    <div class="lesson" style:zoom>
+  {#if run && scenario}
+    {@const { id, text, title } = run.scenario}
+    <div class="lesson" style:zoom data-zoomed>
       <div class="hstack question">
         <div class="grow">
-          {#each text.length > 0 ? text : [script.length > 0 ? title : MANUAL_HINT] as line, i (i)}
+          {#each text.length > 0 ? text : [id === 'custom' ? CUSTOM_HINT : title] as line, i (i)}
             <p data-testid="playground.text"><Sentence text={line} /></p>
           {/each}
         </div>
+        <button
+          class="btn icon back"
+          type="button"
+          aria-label="Previous step"
+          title="Previous step (←)"
+          data-testid="playground.stepBack"
+          onclick={() => play.step(-1)}><Icon name="right" /></button
+        >
+        <button
+          class="btn icon"
+          type="button"
+          aria-label="Next step"
+          title="Next step (→)"
+          data-testid="playground.step"
+          onclick={() => play.step(1)}><Icon name="right" /></button
+        >
         <button
           class="btn primary run"
           type="button"
@@ -238,12 +266,13 @@
           onclick={() => play.toggle()}
         >
           <Icon name={play.isRunning ? 'pause' : 'live'} />
-          {play.isRunning ? 'Pause' : play.view?.clock === 'paused' ? 'Resume' : 'Run'}
+          {play.isRunning ? 'Pause' : play.position !== START && play.position !== END ? 'Resume' : 'Run'}
         </button>
       </div>
-      <Lanes {run} t={play.t} note={play.view?.note ?? null} editing={showsControls} oncode={showCode} />
-      <!-- Text that appears above the buttons would move them away from the pointer. -->
-      {#if showsControls}<Controls bind:next onadd={add} />{/if}
+      <EditBar {scenario} />
+      <Lanes {run} {scenario} t={play.t} editing={showsControls} oncode={showCode}>
+        {#if showsControls}<Controls bind:next onadd={add} />{/if}</Lanes
+      >
       <Story {run} />
     </div>
     {#if showsControls}<PlayLog {run} />{/if}
@@ -267,12 +296,16 @@
     line-height: 18px;
   }
   .question {
-    gap: var(--s4);
-    padding: var(--s2) var(--s3) var(--s2) var(--s4);
+    gap: 6px;
+    padding: 6px var(--s3) var(--s1) var(--s4);
     font-size: 14px;
     font-weight: 500;
     line-height: 20px;
     overflow-wrap: anywhere;
+  }
+  .back {
+    margin-left: var(--s2);
+    transform: scaleX(-1);
   }
   .run {
     flex: none;

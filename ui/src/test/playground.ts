@@ -2,7 +2,6 @@
 import type { LaneSpec } from '../bindings/LaneSpec';
 import type { LaneStrategy } from '../bindings/LaneStrategy';
 import type { LaneView } from '../bindings/LaneView';
-import type { PlaygroundView } from '../bindings/PlaygroundView';
 import type { PlayRun } from '../bindings/PlayRun';
 import type { RuleSetView } from '../bindings/RuleSetView';
 import type { Scenario } from '../bindings/Scenario';
@@ -41,6 +40,9 @@ export function playLane(more: Partial<LaneView> = {}): LaneView {
     spec: laneSpec(),
     title: 'Key without TTL',
     options: 'Onceover',
+    rule: 'A key discards duplicates.',
+    caption: '',
+    isNewestLast: null,
     jobs: [],
     adds: [],
     keys: [],
@@ -71,17 +73,14 @@ export function playScenario(more: Partial<Scenario> = {}): Scenario {
 export function playRun(more: Partial<PlayRun> = {}, scenario: Partial<Scenario> = {}): PlayRun {
   return {
     scenario: playScenario(scenario),
-    played: [],
+    isFinished: true,
+    endMs: scenario.lengthMs ?? 0,
+    times: [],
     explanation: [],
     differences: [],
-    newestV: 0,
     lanes: [playLane()],
     lines: [],
     linesDropped: 0,
     ...more,
   };
-}
-
-export function playView(more: Partial<PlaygroundView> = {}): PlaygroundView {
-  return { revision: 1, clock: 'ready', tMs: 0, speed: 1, note: null, run: playRun(), ...more };
 }

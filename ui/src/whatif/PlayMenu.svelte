@@ -27,8 +27,9 @@
     try {
       const logged = await ask({ type: 'whatIfScenario', ...query });
       const scenario = made ? underRule(made, logged) : logged;
-      if (isStillHere() && (await play.act({ do: 'show', scenario })) && isStillHere())
-        go('playground', { s: scenario.id });
+      if (!isStillHere()) return;
+      play.open(scenario);
+      go('playground', { s: scenario.id });
     } catch (reason) {
       toasts.error(reason instanceof Error ? reason.message : String(reason));
     }

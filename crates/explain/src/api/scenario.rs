@@ -29,10 +29,10 @@ pub struct Scenario {
     pub lanes: Vec<LaneSpec>,
     /// Applies to every lane.
     pub worker: WorkerSpec,
-    /// Scripted steps in time order. Empty for an interactive scenario.
+    /// The steps in time order.
     #[serde(default)]
     pub script: Vec<ScriptStep>,
-    /// Up to 600,000, or 0 for an interactive scenario.
+    /// Up to 600,000.
     #[serde(default)]
     pub length_ms: u32,
     /// Set if the script is the real history of a key. The limits on times and steps are higher then.

@@ -136,10 +136,7 @@ fn playground_scenario_matches_the_simulation() {
     let request =
         json!({ "type": "whatIfScenario", "queue": "invoices", "rule": rule(json!(["invoice"]), json!(600_000)) });
     let scenario = bench.call(request);
-    let play = |act: Value| bench.call(json!({ "type": "playground", "session": "s", "act": act }));
-    play(json!({ "do": "load", "scenario": scenario }));
-    let finished = |_: &usize| play(json!({ "do": "step" }))["clock"] == "done";
-    assert!((0..100).any(|index| finished(&index)), "the run must finish");
-    let lanes = &play(json!({ "do": "look" }))["run"]["lanes"];
+    let view = bench.call(json!({ "type": "playground", "act": { "do": "show", "scenario": scenario } }));
+    let lanes = &view["run"]["lanes"];
     assert_eq!((&lanes[0]["figures"]["jobs"], &lanes[1]["figures"]["jobs"]), (&json!(5), &json!(2)));
 }

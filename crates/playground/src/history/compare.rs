@@ -1,4 +1,4 @@
-//! Builds the scenario that repeats a history with its own options and with two alternatives.
+//! Builds the scenario that repeats a history with its own options and with the advised ones or two alternatives.
 
 use super::labels::Versions;
 use super::record::KeyRecord;
@@ -9,12 +9,12 @@ use crate::builtin::COMPARED_ID;
 use crate::describe::duration;
 use crate::limits::{ADDS_MAX, KEY_CHARS_MAX, LANES_MAX, RECORDED_MS_MAX, RECORDED_STEPS_MAX};
 use crate::rule_set::RuleSetExt;
-use crate::session::Session;
+use crate::simulation;
 use crate::timeline::event_times;
+use onceover_backend::System;
 use onceover_backend::trace::Feature;
-use onceover_backend::{Instant, System};
 use onceover_explain::api::scenario::{LaneSpec, LaneStrategy, RuleSet, Scenario, WorkerSpec};
-use onceover_explain::api::view::{ApiError, Chip, KeyHistory, LaneEnding, LaneView};
+use onceover_explain::api::view::{ApiError, Chip, KeyHistory, LaneEnding, LaneView, Trial};
 use onceover_explain::text::words::{code, plural, queue_name};
 
 const QUEUE_CHARS_MAX: usize = 100;
@@ -43,20 +43,13 @@ pub fn scenario(record: &KeyRecord) -> Result<Scenario, ApiError> {
         let removing = simulate(&scenario, LaneSpec { remove_when_finished: true, ..own.spec.clone() });
         own = if reproduces(&removing, &history) { removing } else { own };
     }
-    let mut lanes = Vec::new();
-    let runs_newest = |lane: &LaneView| conclusions::processes_last_add(lane, &history);
-    for spec in alternatives(record, &own.spec) {
-        if lanes.iter().filter(|lane| runs_newest(lane)).count() < LANES_MAX - 1 {
-            lanes.push(simulate(&scenario, spec));
+    let (lanes, throttle) = match record.query.trial {
+        Some(trial) => {
+            let advised = simulate(&scenario, advised_lane(&own.spec, trial)?);
+            (vec![own, advised], None)
         }
-    }
-    lanes.sort_by_key(|lane| !runs_newest(lane));
-    let throttle = throttle_lane(record, &history, &own.spec)
-        .map(|spec| simulate(&scenario, spec))
-        .filter(|lane| lane.jobs.len() < own.jobs.len());
-    lanes.insert(0, own);
-    lanes.truncate(LANES_MAX - usize::from(throttle.is_some()));
-    lanes.extend(throttle.clone());
+        None => with_alternatives(record, &history, &scenario, own),
+    };
     scenario.lanes = lanes.iter().map(|lane| lane.spec.clone()).collect();
     let ends = lanes.iter().flat_map(|lane| event_times(&lane.jobs, &[])).map(millis);
     scenario.length_ms = ends.chain(scenario.script.last().map(|step| step.at_ms)).fold(1, u32::max);
@@ -65,16 +58,68 @@ pub fn scenario(record: &KeyRecord) -> Result<Scenario, ApiError> {
     Ok(scenario)
 }
 
+/// Returns the lanes to compare, starting with `own`, and the one among them that prevents a repeat.
+fn with_alternatives(
+    record: &KeyRecord,
+    history: &KeyHistory,
+    scenario: &Scenario,
+    own: LaneView,
+) -> (Vec<LaneView>, Option<LaneView>) {
+    let mut lanes = Vec::new();
+    let runs_newest = |lane: &LaneView| conclusions::processes_last_add(lane, history);
+    for spec in alternatives(record, &own.spec) {
+        if lanes.iter().filter(|lane| runs_newest(lane)).count() < LANES_MAX - 1 {
+            lanes.push(simulate(scenario, spec));
+        }
+    }
+    lanes.sort_by_key(|lane| !runs_newest(lane));
+    let throttle = throttle_lane(record, history, &own.spec)
+        .map(|spec| simulate(scenario, spec))
+        .filter(|lane| lane.jobs.len() < own.jobs.len());
+    lanes.insert(0, own);
+    lanes.truncate(LANES_MAX - usize::from(throttle.is_some()));
+    lanes.extend(throttle.clone());
+    (lanes, throttle)
+}
+
+/// Applies an advised change to the real options. Every such change uses a key.
+fn advised_lane(own: &LaneSpec, trial: Trial) -> Result<LaneSpec, ApiError> {
+    let real = crate::producer::dedup_request(own);
+    let ttl_ms = trial.ttl_ms.map(millis).or(own.ttl_ms).filter(|ttl| *ttl > 0);
+    let strategy = key_strategy(
+        trial.keep_last_if_active.unwrap_or(real.keep_last),
+        trial.replace.unwrap_or(real.replace),
+        trial.extend.unwrap_or(real.extend) && ttl_ms.is_some(),
+    );
+    if let Some(option) = own.rules.missing_option(strategy) {
+        return Err(bad_request(format!("trial: {} has no {option} option", own.rules.name())));
+    }
+    let delay_ms = trial.delay_ms.map_or(own.delay_ms, millis);
+    Ok(LaneSpec { delay_ms, rules: own.rules, ..LaneSpec::new(strategy, ttl_ms) })
+}
+
+fn key_strategy(keep_last: bool, replace: bool, extend: bool) -> LaneStrategy {
+    match (keep_last, replace, extend) {
+        (true, true, _) => LaneStrategy::KeepLastReplace,
+        (true, false, _) => LaneStrategy::KeepLast,
+        (false, true, true) => LaneStrategy::ExtendReplace,
+        (false, true, false) => LaneStrategy::Replace,
+        (false, false, true) => LaneStrategy::Extend,
+        (false, false, false) => LaneStrategy::Plain,
+    }
+}
+
 fn without_lanes(record: &KeyRecord, history: &KeyHistory) -> Scenario {
     let (script, query) = (script::steps(record, history), &record.query);
     let noun = if query.job_id { "job ID" } else { "key" };
+    let change = if query.trial.is_some() { "the advised change" } else { "other options" };
     // Other systems allow characters that a lane's queue does not.
     let allowed = |c: char| if c.is_ascii_alphanumeric() || "_.".contains(c) { c } else { '-' };
     Scenario {
         id: COMPARED_ID.to_owned(),
         title: "Your adds".to_owned(),
         text: vec![format!(
-            "The {noun} {} had {}. What would other options have done?",
+            "The {noun} {} had {}. What would {change} have done?",
             code(&query.key),
             plural(history.adds.len() as u64, "add")
         )],
@@ -91,9 +136,7 @@ fn without_lanes(record: &KeyRecord, history: &KeyHistory) -> Scenario {
 }
 
 fn simulate(scenario: &Scenario, lane: LaneSpec) -> LaneView {
-    let mut session = Session::new(Scenario { lanes: vec![lane], ..scenario.clone() }, 0, Instant::now());
-    session.skip_to_end();
-    session.lane_views().swap_remove(0)
+    simulation::run(&Scenario { lanes: vec![lane], ..scenario.clone() }, None, false).lanes.swap_remove(0)
 }
 
 /// Returns the lane with the real options, without those that the library ignores.
@@ -106,17 +149,13 @@ fn own_lane(record: &KeyRecord) -> LaneSpec {
     let owner = record.jobs.last().filter(|_| record.options.is_none());
     let held_ms = owner.and_then(|job| Some(job.expires_at?.abs_diff(job.created_at)));
     let ttl_ms = dedup.ttl_ms.or(held_ms).filter(|_| !record.query.job_id).map(millis);
-    let strategy = match (keep_last, dedup.replace && has_replace, dedup.extend && has_replace && ttl_ms.is_some()) {
+    let extend = dedup.extend && has_replace && ttl_ms.is_some();
+    let strategy = match key_strategy(keep_last, dedup.replace && has_replace, extend) {
         _ if record.query.job_id => LaneStrategy::JobId,
-        (true, true, _) => LaneStrategy::KeepLastReplace,
-        (true, false, _) => LaneStrategy::KeepLast,
-        (false, true, true) => LaneStrategy::ExtendReplace,
-        (false, true, false) => LaneStrategy::Replace,
-        (false, false, true) => LaneStrategy::Extend,
-        (false, false, false) if options.reschedule && is_available(record, LaneStrategy::Reschedule) => {
+        LaneStrategy::Plain if options.reschedule && is_available(record, LaneStrategy::Reschedule) => {
             LaneStrategy::Reschedule
         }
-        (false, false, false) => LaneStrategy::Plain,
+        strategy => strategy,
     };
     LaneSpec { delay_ms: millis(options.delay_ms), rules, ..LaneSpec::new(strategy, ttl_ms) }
 }

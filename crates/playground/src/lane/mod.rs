@@ -1,13 +1,13 @@
 //! A playground lane: an engine, a simulated worker and their timeline.
 //!
 //! A lane changes only through engine commands, and runs due work in a deterministic order. It is never persisted and
-//! does not use a broker. The session decides when time advances.
+//! does not use a broker. The simulation decides when time advances.
 
 mod recorded;
 
 use super::limits::RECORDED_MS_MAX;
 use super::payloads::Payloads;
-use super::timeline::{Snapshot, Timeline, event_times};
+use super::timeline::{Snapshot, Timeline};
 use super::{describe, differences, producer};
 use crate::rule_set::RuleSetExt;
 use onceover_engine::Engine;
@@ -112,14 +112,14 @@ impl Lane {
         assignments.flatten().chain(self.engine.next_deadline()).min()
     }
 
-    /// Returns whether the lane will change without user input.
-    pub fn has_pending_events(&self) -> bool {
+    /// Returns whether a job will change without another script step.
+    pub fn has_pending_work(&self) -> bool {
         self.assignments.iter().any(|assignment| !assignment.is_alive() || assignment.done_at.is_some())
-            || self.timeline.has_pending_events()
-    }
-
-    pub fn has_live_job(&self) -> bool {
-        self.timeline.has_live_job()
+            || self
+                .timeline
+                .live_jobs()
+                .any(|(job, _)| self.engine.job_by_generation(job).is_some_and(|job| job.run_at > self.now))
+            || self.busy_until().is_some()
     }
 
     /// Runs the engine timers, job completions and heartbeats that are due at `now`.
@@ -197,24 +197,19 @@ impl Lane {
         self.finish_step(now);
     }
 
-    /// Changes the worker settings. Running jobs restart their work time under the new settings.
-    pub fn set_worker(&mut self, now: Timestamp, worker: WorkerSpec) {
-        let done_at = worker.auto.then(|| now.plus(Millis(i64::from(worker.duration_ms))));
-        for assignment in self.assignments.iter_mut().filter(|assignment| assignment.is_alive()) {
-            assignment.done_at = done_at;
-        }
-        self.worker = worker;
-        self.finish_step(now);
-    }
-
-    pub fn view(&self, all: &[LaneSpec]) -> LaneView {
+    pub fn view(&self, all: &[LaneSpec], is_finished: bool) -> LaneView {
+        let jobs = self.timeline.jobs();
+        let (caption, is_newest_last) = self.timeline.caption(&jobs, is_finished);
         let (title, options) = describe::heading(&self.spec, all);
         let counts = self.engine.counts(None);
         LaneView {
             spec: self.spec.clone(),
             title,
             options,
-            jobs: self.timeline.jobs(),
+            rule: describe::rule(&self.spec),
+            caption,
+            is_newest_last,
+            jobs,
             adds: self.timeline.adds.clone(),
             keys: self.timeline.keys(),
             figures: self.timeline.metrics(),
@@ -232,12 +227,6 @@ impl Lane {
             runs: &self.timeline.runs,
             unfinished: self.timeline.unfinished(),
         }
-    }
-
-    pub fn event_times(&self) -> Vec<i64> {
-        event_times(&self.timeline.jobs(), &self.timeline.keys())
-            .chain(self.timeline.adds.iter().map(|add| add.t))
-            .collect()
     }
 
     /// Drains the log lines written since the last call.
@@ -326,6 +315,7 @@ impl Lane {
         let lock_note = lock_left
             .map_or_else(String::new, |remaining| format!(" Its lock expires in {}.", words::duration(remaining)));
         let name = self.timeline.job_label(&assignment.id);
+        self.timeline.captions.record_event(now.0, &format!("The worker running {name} crashed."));
         self.timeline
             .log(now, format!("The worker running {name} crashed.{lock_note} The job stays active until the broker detects the expired lock."));
     }

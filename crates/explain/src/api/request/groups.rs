@@ -329,6 +329,6 @@ pub enum AppRequest {
         #[cfg_attr(test, ts(optional))]
         rules: Option<RuleSet>,
     },
-    /// Acts on a playground session and returns its `PlaygroundView`. An unknown `session` (1 to 64 characters) is created.
-    Playground { session: String, act: PlaygroundAction },
+    /// Simulates a scenario and returns a `PlaygroundView`.
+    Playground { act: PlaygroundAction },
 }

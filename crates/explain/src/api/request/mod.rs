@@ -34,7 +34,7 @@ pub use rules::{RuleOptions, SetRule, WhatIfQuery};
 pub use schedules::{ScheduleAct, ScheduleRef, ScheduleVerb, SchedulesQuery, SchedulesSort};
 pub use webhooks::{NewWebhook, WebhookAct, WebhookVerb};
 
-pub use crate::api::scenario::{Scenario, WorkerAction, WorkerSpec};
+pub use crate::api::scenario::Scenario;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
@@ -94,52 +94,18 @@ pub enum JobPart {
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(tag = "do", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum PlaygroundAction {
-    /// Returns the current state without changing it.
-    Look {
-        /// If the session is still at this revision, the response omits `run`.
-        since: Option<u64>,
-    },
-    /// Loads a scenario and resets the run.
-    Load {
-        scenario: Box<Scenario>,
-    },
-    /// Loads a scenario and advances to the end of its script.
+    /// Simulates a scenario up to a position.
     Show {
         scenario: Box<Scenario>,
+        /// Negative for the state before the first step, and absent for the finished run with its answer.
+        at_ms: Option<i64>,
+        /// Continues past the scenario's `lengthMs` while a job can still change.
+        #[serde(default)]
+        finishes_jobs: bool,
     },
     /// Shows a scenario from the contents of a file.
     Open {
         /// JSON, at most 1 MiB.
         text: String,
-    },
-    /// Starts or resumes the run, or restarts it if it has finished.
-    Run,
-    Pause,
-    /// Advances to the next event.
-    Step,
-    /// Returns to the previous event of a script that has had no manual actions.
-    StepBack,
-    Reset,
-    Speed {
-        /// 1, 2 or 5.
-        speed: u32,
-    },
-    /// Sends one add to all lanes at the same instant.
-    Add {
-        /// The payload version. Defaults to the next one.
-        v: Option<u32>,
-        /// Overrides the scenario's key or job ID.
-        key: Option<String>,
-        /// Overrides the scenario's queue.
-        queue: Option<String>,
-    },
-    Work {
-        /// The zero-based lane, or absent for all lanes.
-        lane: Option<u8>,
-        what: WorkerAction,
-    },
-    /// Changes the worker's settings without restarting the run.
-    SetWorker {
-        worker: WorkerSpec,
     },
 }

@@ -56,7 +56,7 @@ pub use keys::{
 pub use limits::{GroupRow, GroupsView, QueueLimits, RateLimit};
 pub use playground::{
     HistoryAdd, KeyHistory, LaneAdd, LaneDifference, LaneEnd, LaneEnding, LaneJob, LaneKey, LaneSpan, LaneTotals,
-    LaneView, PlayClock, PlayLine, PlayRun, PlaygroundView, RuleSetView, ScenariosView, StrategyOption,
+    LaneView, PlayLine, PlayRun, PlaygroundView, RuleSetView, ScenariosView, StrategyOption,
 };
 pub use saved_connections::{
     ConnectionSaved, ConnectionTest, Detection, Environment, FormField, FormProblem, KeychainStatus, SavedConnection,

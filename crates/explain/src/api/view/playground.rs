@@ -3,7 +3,7 @@
 //! Times are milliseconds since the start of the run.
 
 use super::{Chip, JobState, StoryEvent};
-use crate::api::scenario::{LaneSpec, LaneStrategy, RuleSet, Scenario, ScriptStep};
+use crate::api::scenario::{LaneSpec, LaneStrategy, RuleSet, Scenario};
 use onceover_engine::model::key::DecisionCode;
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct ScenariosView {
-    /// The built-in scenarios in display order. The last one is interactive.
+    /// The built-in scenarios in display order. The last one has an empty script.
     pub scenarios: Vec<Scenario>,
     /// All rule sets, in display order.
     pub rule_sets: Vec<RuleSetView>,
@@ -43,50 +43,29 @@ pub struct StrategyOption {
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct PlaygroundView {
-    /// Increases with every event, but not with the passage of time.
-    pub revision: u64,
-    pub clock: PlayClock,
-    /// The current time.
-    pub t_ms: i64,
-    /// The run's speed, as a multiple of real time.
-    pub speed: u32,
-    /// Why the clock is stopped, or why the action had no effect.
-    pub note: Option<String>,
-    /// Absent if the UI already has this revision.
-    pub run: Option<Box<PlayRun>>,
+    pub run: Box<PlayRun>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS))]
-#[serde(rename_all = "camelCase")]
-pub enum PlayClock {
-    Ready,
-    Running,
-    Paused,
-    Done,
-}
-
+/// A scenario's run, up to a position.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct PlayRun {
     pub scenario: Scenario,
-    /// The manual actions merged with the script's steps. Empty if there were no manual actions.
-    pub played: Vec<ScriptStep>,
-    /// The latest payload version, or 0 before the first add.
-    pub newest_v: u32,
+    /// Whether the position is past the last event, so that the answer is shown.
+    pub is_finished: bool,
+    /// The length of the whole run.
+    pub end_ms: i64,
+    /// The times of all events of the whole run, ascending.
+    pub times: Vec<i64>,
     pub lanes: Vec<LaneView>,
     /// The log, oldest first.
     pub lines: Vec<PlayLine>,
     /// The number of older lines that were dropped.
     pub lines_dropped: u64,
-    /// The scenario's explanation, once its script has finished without manual actions.
+    /// The scenario's explanation, once the run has finished.
     pub explanation: Vec<String>,
     pub differences: Vec<LaneDifference>,
-    /// For a recording, the times of all events up to its end, ascending. They define the time axis.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
-    pub times: Option<Vec<i64>>,
 }
 
 /// What really happened to a key or job ID, as a list of events and in the form of a lane.
@@ -150,6 +129,12 @@ pub struct LaneView {
     pub title: String,
     /// The rest of `spec`, such as `Onceover, TTL 3s`.
     pub options: String,
+    /// What the lane's options do, in one sentence.
+    pub rule: String,
+    /// The latest event, or at the end what became of the last add. Empty before the first event.
+    pub caption: String,
+    /// Whether the last add ran, with no other payload after it. Absent before the end, and for a repeated payload.
+    pub is_newest_last: Option<bool>,
     /// Oldest first, like `adds` and `keys`.
     pub jobs: Vec<LaneJob>,
     pub adds: Vec<LaneAdd>,
