@@ -66,7 +66,7 @@ FOLDERS = {
     "crates/engine/src/": "time collections model api state rules",
     "crates/broker/src/": "common http_config outbox observe webhook core scheduler net load",
     "crates/explain/src/": "api text payload query rows compose changes",
-    "crates/inspect/src/": "query server compose adds jobs keys core_backend admin history alerts whatif activity",
+    "crates/inspect/src/": "query server compose adds jobs keys core_backend admin history alerts whatif demo activity",
 }
 # What the engine must not touch: it is given the time and has no world around it.
 ENGINE_FORBIDS = ["std::time::Instant", "SystemTime", "std::fs", "std::net", "std::thread", "std::sync::Mutex", "tokio", "rusqlite"]

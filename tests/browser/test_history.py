@@ -171,12 +171,11 @@ def test_drag_and_hotspots(clock, browser):
 
 
 def test_first_visit(clock, browser):
-    """the demo raises no alert, but a real job in its queue does; the charts start with the data"""
+    """a job of the demo in 0.5.0 raises no alert, but a real job in its queue does; the charts start with the data"""
     with World(clock, browser) as world:
         stage = world.page("start")
         stage.see("start.outcome")
-        stage.click("start.test")
-        stage.see("start.demo", simulated="false")
+        world.broker.rpc({"type": "sendAdd", "queue": "test", "name": "welcome", "dataText": "{}", "tags": ["onceover-demo"]})
 
         def alerts_after_minutes():
             for _ in range(4):

@@ -41,30 +41,26 @@ def logged_adds(broker):
     return [(row["idText"], row["decision"]) for row in reversed(broker.rpc({"type": "adds", "limit": 10})["rows"])]
 
 
-def expect_demo_result(page, is_simulated):
-    expect(page.at("start.demo")).to_have_attribute("data-simulated", json.dumps(is_simulated))
+def expect_demo_result(page):
     expect(page.at("start.add")).to_contain_text(["Created", "Deduplicated"])
     expect(page.at("start.outcome")).to_contain_text("2 adds, 1 job")
 
 
 def test_demo(page):
-    """the demo's result is in view at 960x600, and only a click adds to the broker, each time with a free key"""
+    """the demo's result is in view at 960x600, and one click each starts and removes the sample application"""
     page.page.set_viewport_size({"width": 960, "height": 600})
     page.show("start")
-    expect_demo_result(page, is_simulated=True)
+    expect_demo_result(page)
     for part in (*page.at("start.add").all(), page.at("start.outcome"), page.at("start.test")):
         expect(part).to_be_in_viewport(ratio=1)
     same(logged_adds(page.broker), [])
-    for key in ("user-42", "user-43"):
-        page.at("start.test").click()
-        expect(page.at("start.add").first).to_contain_text(key)
-        expect_demo_result(page, is_simulated=False)
-    until("four adds are logged", lambda: len(logged_adds(page.broker)) >= 4)
-    same(logged_adds(page.broker), [(key, decision) for key in ("user-42", "user-43") for decision in ("created", "existing.key")])
-    page.wire.call("SetStallConfig", queue="test", config={"enabled": False})
-    page.wire.call("PULL", queue="test", owner="worker", lockTtl=3_600_000)
-    page.wire.call("PULL", queue="test", owner="worker", lockTtl=3_600_000)
-    expect(page.at("start.outcome")).to_contain_text("Active")
+    page.at("start.test").click()
+    page.page.get_by_role("link", name="Open the key").click()
+    expect(page.page.locator("[data-drawer]")).to_contain_text("Stuck")
+    page.at("demo.remove").click()
+    expect(page.at("demo.bar")).to_have_count(0)
+    same(logged_adds(page.broker), [])
+    page.show("start")
     expect(page.at("start.snippet")).to_contain_text(f"host: '127.0.0.1', port: {page.broker.port}")
 
 
@@ -143,7 +139,7 @@ def test_read_only_broker(page, broker):
     """with --read-only the demo still runs, Settings offers no changes, and the broker refuses them"""
     page.show("start")
     expect(page.at("start.source")).to_contain_text("read-only")
-    expect_demo_result(page, is_simulated=True)
+    expect_demo_result(page)
     page.show("settings")
     expect(page.at("settings.export")).to_be_visible()
     expect(page.at("settings.dataFile")).to_be_visible()

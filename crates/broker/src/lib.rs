@@ -8,6 +8,7 @@ mod broker;
 pub mod common;
 pub mod core;
 mod data_file;
+mod demo;
 mod handle;
 pub mod http_config;
 pub mod keyspace;

@@ -74,6 +74,7 @@ const TYPES: &[Exported] = &types![
     ClientsView,
     Decision,
     DedupWindow,
+    DemoView,
     DraftView,
     DryRun,
     ErrorGroup,

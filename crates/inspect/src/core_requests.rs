@@ -174,6 +174,8 @@ impl Inspector {
             BrokerAction::PauseGroup(request) => queue_limits::pause_group(broker, request).await,
             BrokerAction::StartRun(request) => runs::start(broker, request).await,
             BrokerAction::StopRun { id } => runs::stop(broker, id).await,
+            BrokerAction::StartDemo => self.demo.start(self.local_server()?).await,
+            BrokerAction::RemoveDemo => self.demo.remove(broker).await,
             BrokerAction::ClearLog => adds::actions::clear_log(broker).await,
             BrokerAction::UsePort { port } => admin::listen::use_port(broker, port).await,
             BrokerAction::RetryPort => admin::listen::retry_port(broker).await,

@@ -7,6 +7,7 @@ use crate::admin::overview::{self, StartupFailure};
 use crate::admin::settings::Settings;
 use crate::alerts::local::{Alerts, Notifier};
 use crate::core_backend::CoreRows;
+use crate::demo::Demo;
 use crate::keys::health::HealthCache;
 use crate::server::LocalServer;
 use onceover_activity::{ActivityLog, Recording, Server};
@@ -28,6 +29,7 @@ pub struct Inspector {
     source: Source,
     pub(crate) health: HealthCache,
     pub(crate) alerts: Alerts,
+    pub(crate) demo: Demo,
     rows: Arc<OnceLock<CoreRows>>,
     pub(crate) settings: Settings,
     connections: Connections,
@@ -66,6 +68,7 @@ impl Inspector {
             source,
             health: HealthCache::default(),
             alerts,
+            demo: Demo::default(),
             rows: Arc::default(),
             settings: Settings::default(),
             connections: Connections::default(),
@@ -134,10 +137,10 @@ impl Inspector {
         self
     }
 
-    /// Shows the same alerts as another inspector of the same broker.
+    /// Shows the same alerts and sample application as another inspector of the same broker.
     #[must_use]
     pub fn with_alerts_of(self, other: &Inspector) -> Inspector {
-        Inspector { alerts: other.alerts.clone(), health: other.health.clone(), ..self }
+        Inspector { alerts: other.alerts.clone(), health: other.health.clone(), demo: other.demo.clone(), ..self }
     }
 
     /// Handles one request, given as the JSON of an `Envelope`.
@@ -320,7 +323,8 @@ impl Inspector {
         let found = broker.view(move |core| overview::from_core(core, health.as_deref(), &clients)).await;
         let found =
             found.map_or_else(|_| overview::from_stopped_broker(broker), |found| overview::with_handle(found, broker));
-        let found = overview::with_redis(found, server).await;
+        let mut found = overview::with_redis(found, server).await;
+        found.demo = self.demo.view(broker).await;
         Overview { read_only: self.settings.read_only(), http_url: self.settings.http_url(), alarms, alerts, ..found }
     }
 }

@@ -10,6 +10,7 @@ mod alerts;
 pub mod compose;
 mod core_backend;
 mod core_requests;
+mod demo;
 mod history;
 mod inspector;
 mod jobs;

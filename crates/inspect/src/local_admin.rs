@@ -78,6 +78,8 @@ impl Inspector {
                 (self.resolved(queue.as_ref()).await?, "moving to another server")
             }
             BrokerAction::StopRun { .. }
+            | BrokerAction::StartDemo
+            | BrokerAction::RemoveDemo
             | BrokerAction::ClearLog
             | BrokerAction::ReplayFlow { .. }
             | BrokerAction::ActOnWebhook(_)

@@ -11,6 +11,7 @@
   import { settings } from '../lib/settings.svelte';
   import { toasts } from '../lib/toasts.svelte';
   import { theHost } from '../platform';
+  import DemoBar from '../start/DemoBar.svelte';
   import Banner from './Banner.svelte';
   import CopyButton from './CopyButton.svelte';
   import PortChoice from './PortChoice.svelte';
@@ -96,6 +97,9 @@
     <span><Sentence text={warning} /></span>
     <button class="btn" type="button" onclick={() => dismissed.push(warning)}>Dismiss</button>
   </Banner>
+{/if}
+{#if !place && live.overview?.demo && !['start', 'playground'].includes(route.place.screen)}
+  <DemoBar demo={live.overview.demo} />
 {/if}
 {#if incomplete}
   <Banner kind="warn" testid="banner.incomplete"><span><Sentence text={incomplete} /></span></Banner>

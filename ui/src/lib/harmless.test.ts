@@ -12,7 +12,7 @@ const SOURCES = import.meta.glob<string>(['/src/**/*.{ts,svelte}', '!**/*.test.t
 it.each([
   ['uncheckedHost', ['lib/live.svelte.ts', 'platform/index.ts']],
   // The demo only adds its own job, with a key that is free.
-  ['actUnchecked', ['lib/actions.ts', 'lib/live.svelte.ts', 'start/demo.ts']],
+  ['actUnchecked', ['lib/actions.ts', 'lib/live.svelte.ts']],
   // Each component shows what will happen, and waits for a confirmation.
   [
     'runConfirmed',

@@ -17,6 +17,8 @@ export type HarmlessRequest =
   | RequestOf<
       'muteAlarm' | 'muteQueue' | 'pauseGroup' | 'stopRun' | 'addWebhook' | 'usePort' | 'retryPort' | 'skipAhead'
     >
+  // These change only the demo's own data.
+  | RequestOf<'startDemo' | 'removeDemo'>
   | (RequestOf<'actOnWebhook'> & { act: 'enable' | 'disable' })
   | { type: 'watch'; forMs: null }
   | { type: 'changeSetting'; change: HarmlessSetting };

@@ -4,13 +4,14 @@
   import { places } from '../lib/places.svelte';
   import ConnectCard from '../start/ConnectCard.svelte';
   import DemoCard from '../start/DemoCard.svelte';
+  import DemoTour from '../start/DemoTour.svelte';
   import SnippetCard from '../start/SnippetCard.svelte';
 </script>
 
 <div class="scroller">
   <div class="start vstack">
     <h1>Onceover is a job queue that shows why a job was deduplicated.</h1>
-    <DemoCard />
+    {#if live.overview?.demo}<DemoTour demo={live.overview.demo} />{:else}<DemoCard />{/if}
     {#if live.overview}
       <div class="ways" class:both={places.allowed}>
         <SnippetCard overview={live.overview} />

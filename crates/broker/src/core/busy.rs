@@ -202,6 +202,7 @@ impl<S: Storage> Core<S> {
             | Message::ExternalChange
             | Message::InvalidAdd(_)
             | Message::ClearLog
+            | Message::ForgetSamples
             | Message::Alert(_)
             | Message::View(_)
             | Message::ViewWithoutLog(_)

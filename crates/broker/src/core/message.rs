@@ -58,6 +58,8 @@ pub enum Message {
     InvalidAdd(Box<InvalidAdd>),
     /// Clear the add log.
     ClearLog,
+    /// Remove the sample application's adds and history.
+    ForgetSamples,
     Alert(Box<AlertMessage>),
     /// A query from the UI.
     View(View),
@@ -188,6 +190,7 @@ pub(crate) fn sender(message: &Message) -> Option<ConnId> {
         | Message::ExternalChange
         | Message::InvalidAdd(_)
         | Message::ClearLog
+        | Message::ForgetSamples
         | Message::Alert(_)
         | Message::Execute { .. }
         | Message::Http { .. }

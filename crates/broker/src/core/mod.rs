@@ -283,6 +283,11 @@ impl<S: Storage> Core<S> {
             }
             // The turn runner removes these first, because a core cannot replace itself.
             Message::Switch(_) | Message::Control(_) => {}
+            Message::ForgetSamples => {
+                self.change_log(0, AddLog::remove_samples);
+                self.history.remove_samples(now, &self.engine);
+                turn.end.changed = true;
+            }
             Message::ClearLog => {
                 self.change_log(0, AddLog::clear);
                 turn.end.changed = true;

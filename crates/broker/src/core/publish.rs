@@ -5,6 +5,7 @@ use crate::core::payloads::load_event;
 use crate::core::rule_cache::RuleCache;
 use crate::observe::event_feed::{EventFeed, FeedItem, without_data};
 use crate::observe::metrics::{LatencySample, Metrics};
+use crate::observe::sample_jobs::is_sample;
 use crate::webhook::delivery::WebhookDispatcher;
 use onceover_engine::Engine;
 use onceover_engine::api::effects::Effects;
@@ -42,7 +43,7 @@ impl Publisher {
         }
         let Some(dispatcher) = &mut self.dispatcher else { return };
         dispatcher.sync_webhooks(engine);
-        if dispatcher.is_subscribed(event) {
+        if dispatcher.is_subscribed(event) && !is_about_sample(engine, event) {
             self.webhook_events.push(Arc::new(event.clone()));
         }
     }
@@ -105,6 +106,10 @@ impl Publisher {
         }
         self.metrics.retire_engine(engine.worker_totals());
     }
+}
+
+fn is_about_sample(engine: &Engine, event: &Event) -> bool {
+    event.job.as_ref().and_then(|id| engine.job_by_id(id)).is_some_and(|job| is_sample(&job.spec))
 }
 
 fn client_id(conn: ConnId) -> (&'static str, Field) {

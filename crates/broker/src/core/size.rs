@@ -24,6 +24,7 @@ impl Size {
             | Message::ExternalChange
             | Message::InvalidAdd(_)
             | Message::ClearLog
+            | Message::ForgetSamples
             | Message::Alert(_)
             | Message::Execute { .. }
             | Message::Http { .. }

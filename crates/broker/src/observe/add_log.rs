@@ -12,6 +12,7 @@ pub use crate::observe::add_groups::Group;
 use crate::observe::add_ring::Ring;
 use crate::observe::add_trace::{is_late, link_scripted};
 use crate::observe::job_record::JobStep;
+use crate::observe::sample_jobs::is_sample;
 use crate::observe::scripted::{ScriptedAdd, ScriptedJobEvent};
 use crate::observe::unsaved::Saved;
 use onceover_backend::Content;
@@ -38,7 +39,7 @@ pub struct AddLog {
     pub(super) changes: u64,
     /// The stored entries must all be replaced.
     pub(super) needs_rewrite: bool,
-    /// The database has entries of a Redis database that was flushed.
+    /// The database has entries of a Redis database that was flushed, or of a removed sample application.
     pub(super) has_flushed_rows: bool,
     /// Indexed by `DecisionCode`.
     totals: [u64; DecisionCode::ALL.len()],
@@ -341,9 +342,16 @@ impl AddLog {
 
     /// Removes the adds of one Redis database, or of all.
     pub(crate) fn remove_database(&mut self, database: Option<u8>) {
-        let is_removed = |entry: &AddEntry| {
+        self.remove(&|entry| {
             entry.scripted().is_some_and(|add| database.is_none_or(|database| add.database == database))
-        };
+        });
+    }
+
+    pub(crate) fn remove_samples(&mut self) {
+        self.remove(&|entry| entry.decided().is_some_and(|record| is_sample(&record.add.spec)));
+    }
+
+    fn remove(&mut self, is_removed: &dyn Fn(&AddEntry) -> bool) {
         let before = self.len();
         self.plain.remove(is_removed);
         self.keyed.remove(is_removed);

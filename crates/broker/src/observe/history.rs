@@ -1,6 +1,7 @@
 //! Counts the activity in each queue, and saves it to the database every minute. Responses never wait for that, and a killed broker loses a
 //! minute of counts.
 
+use crate::observe::sample_jobs::is_sample_queue;
 use onceover_engine::Engine;
 use onceover_engine::api::reply::Totals;
 use onceover_engine::model::history::{ALL_QUEUES, HISTORY_QUEUES_MAX, JobOutcome, Period, QueueSample, Series, Tally};
@@ -32,6 +33,10 @@ pub(crate) struct History {
     /// The most recently used index.
     last: usize,
     unsaved: VecDeque<QueueSample>,
+    /// The queues that have had sample jobs in the current minute.
+    sample_queues: BTreeSet<Arc<str>>,
+    /// Their earlier tallies. These are never saved, because they could not be taken out of the stored totals again.
+    sample_tallies: VecDeque<QueueSample>,
     suspended_until: Timestamp,
     /// The totals of BullMQ and Bull queues by local ID, since the data was opened. The engine has those of its own queues.
     pub(crate) scripted: hashbrown::HashMap<Arc<str>, Totals>,
@@ -46,6 +51,8 @@ impl History {
             indexes: HashMap::new(),
             last: 0,
             unsaved: VecDeque::new(),
+            sample_queues: BTreeSet::new(),
+            sample_tallies: VecDeque::new(),
             scripted: hashbrown::HashMap::new(),
             suspended_until: now.plus(SAVE_DELAY),
         }
@@ -91,13 +98,27 @@ impl History {
 
     /// Samples wait times and rolls over the minute. Call this at the start of each second, before counting anything in it.
     pub(crate) fn tick(&mut self, now: Timestamp, engine: &Engine) {
+        self.find_sample_queues(now, engine);
         if Period::HOUR.step_of(now) != self.minute {
             self.begin_minute(now);
+            self.sample_queues.retain(|queue| is_sample_queue(engine, queue, now));
         }
         for (queue, since) in engine.ready_since() {
             let tally = self.of(queue);
             tally.oldest_wait = tally.oldest_wait.max(now.since(since));
         }
+    }
+
+    /// Call this before the sample jobs are removed, which identify their queues, and again afterward.
+    pub(crate) fn remove_samples(&mut self, now: Timestamp, engine: &Engine) {
+        self.find_sample_queues(now, engine);
+        self.begin_minute(self.minute);
+        self.sample_tallies.clear();
+        self.sample_queues.retain(|queue| is_sample_queue(engine, queue, now));
+    }
+
+    fn find_sample_queues(&mut self, now: Timestamp, engine: &Engine) {
+        self.sample_queues.extend(self.indexes.keys().filter(|queue| is_sample_queue(engine, queue, now)).cloned());
     }
 
     /// Saves some of the unsaved tallies.
@@ -130,7 +151,8 @@ impl History {
     /// Fills `series` with the saved and unsaved history of one queue, or of all queues.
     pub(crate) fn fill(&self, queue: &str, series: &mut Series, storage: &dyn Storage) -> Result<(), StoreError> {
         storage.read_history(queue, series)?;
-        for counted in self.unsaved.iter().filter(|counted| *counted.queue == *queue) {
+        let samples = self.sample_tallies.iter().filter(|counted| queue == ALL_QUEUES || *counted.queue == *queue);
+        for counted in self.unsaved.iter().filter(|counted| *counted.queue == *queue).chain(samples) {
             series.count(counted.at, |tally| tally.add(&counted.tally));
         }
         for (_, more) in self.open.iter().filter(|(name, _)| queue == ALL_QUEUES || **name == *queue) {
@@ -142,7 +164,8 @@ impl History {
     /// Returns the queues that have had activity since approximately `since`.
     pub(crate) fn queues(&self, since: Timestamp, storage: &dyn Storage) -> Result<BTreeSet<String>, StoreError> {
         let mut queues = storage.recorded_queues(since, self.minute)?;
-        let counted = self.indexes.keys().chain(self.unsaved.iter().map(|counted| &counted.queue));
+        let counted =
+            self.indexes.keys().chain(self.unsaved.iter().chain(&self.sample_tallies).map(|counted| &counted.queue));
         queues.extend(counted.map(ToString::to_string));
         queues.remove(ALL_QUEUES);
         Ok(queues)
@@ -165,6 +188,10 @@ impl History {
     fn begin_minute(&mut self, now: Timestamp) {
         let (at, mut all) = (self.minute, std::mem::take(self.global_tally()));
         for (queue, tally) in self.open.drain(1..) {
+            if self.sample_queues.contains(&queue) {
+                self.sample_tallies.push_back(QueueSample { at, queue, tally });
+                continue;
+            }
             all.add(&tally);
             self.unsaved.push_back(QueueSample { at, queue, tally });
         }
@@ -172,6 +199,7 @@ impl History {
             self.unsaved.push_back(QueueSample { at, queue: ALL_QUEUES.into(), tally: all });
         }
         self.unsaved.drain(..self.unsaved.len().saturating_sub(UNSAVED_MAX));
+        self.sample_tallies.drain(..self.sample_tallies.len().saturating_sub(UNSAVED_MAX));
         self.indexes.clear();
         (self.minute, self.last) = (Period::HOUR.step_of(now), 0);
     }

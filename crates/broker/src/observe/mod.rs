@@ -25,6 +25,7 @@ mod process;
 pub mod prometheus;
 mod recorded_job;
 pub(crate) mod redis_queues;
+pub mod sample_jobs;
 pub(crate) mod saved_add_log;
 pub mod scripted;
 mod scripted_index;

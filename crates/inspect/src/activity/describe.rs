@@ -105,6 +105,8 @@ fn broker_action(action: &BrokerAction) -> Option<Change> {
             Change::of_queue(Verb::new("load-run", "Start", "Started"), &words, &run.add.queue).confidential()
         }
         BrokerAction::StopRun { id } => Change::new(Verb::new("load-run", "Stop", "Stopped"), format!("run {id}")),
+        // The demo changes none of the user's data, and must leave no trace.
+        BrokerAction::StartDemo | BrokerAction::RemoveDemo => return None,
         BrokerAction::ClearLog => Change::new(Verb::new("clear-log", "Clear", "Cleared"), "the add log"),
         BrokerAction::FailJob { id } => Change::named(Verb::new("fail", "Force-fail", "Force-failed"), "job", id),
         BrokerAction::ReplayFlow { seq } => {

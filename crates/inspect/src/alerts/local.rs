@@ -11,6 +11,7 @@ use crate::query::local_queue;
 use crate::server::LocalServer;
 use onceover_backend::{Instant, Queue, WORKER_RESTART_MS};
 use onceover_broker::alert_store::AlertFile;
+use onceover_broker::observe::sample_jobs::is_sample_queue;
 use onceover_broker::{BrokerHandle, CoreView, RaisedAlert};
 use onceover_engine::api::view::QueueView;
 use onceover_engine::time::{Millis, Timestamp};
@@ -277,7 +278,8 @@ impl Local {
                 ..queue
             }
         });
-        let queues = local_queue::all(core).map(metrics).chain(scripted);
+        let own = local_queue::all(core).filter(|(queue, _)| !is_sample_queue(core.engine, &queue.name, core.now));
+        let queues = own.map(metrics).chain(scripted);
         let is_starting = core.now.since(core.data_opened_at()).0 < WORKER_RESTART_MS;
         let findings = self.findings.latest();
         let of = |queue: &str| findings.as_ref().map(|findings| findings.of(queue)).unwrap_or_default();

@@ -8,7 +8,7 @@ use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
 use onceover_monitoring::alerts::monitor::RECENT_PERIOD;
 
-/// The queue and the tag of the jobs that `ui/src/start/demo.ts` adds.
+/// The queue and the tag of the jobs that the demo of 0.5.0 and earlier left in a database.
 const DEMO_QUEUE: &str = "test";
 const DEMO_TAG: &str = "onceover-demo";
 /// The most jobs that are read from one queue.

@@ -6,6 +6,7 @@
 use crate::query::local_key;
 use onceover_backend::{Doubt, Key};
 use onceover_broker::CoreView;
+use onceover_broker::observe::sample_jobs::is_sample;
 use onceover_engine::api::view::{BlockerCache, QueueView};
 use onceover_engine::model::deduplication_rule::is_rule_key;
 use onceover_engine::model::ids::QueueId;
@@ -156,7 +157,8 @@ impl<'a> KeyInspector<'a> {
     /// Returns when an active job lost its worker. A connected worker without a lock does not have to send heartbeats.
     pub fn worker_left_at(&self, job: &Job) -> Option<Timestamp> {
         let delivery = job.delivery.as_deref()?;
-        if delivery.conn.is_none() {
+        // The sample application's worker runs in this process, without a connection.
+        if delivery.conn.is_none() && !is_sample(&job.spec) {
             return Some(delivery.conn_lost_at.unwrap_or(job.last_heartbeat));
         }
         let timed_out = self.now.since(job.last_heartbeat) > HEARTBEAT_TIMEOUT;

@@ -233,6 +233,10 @@ pub enum BrokerAction {
     StopRun {
         id: u64,
     },
+    /// Starts the sample application, after removing what an earlier run left.
+    StartDemo,
+    /// Stops the sample application, and removes its jobs, keys, adds and queues.
+    RemoveDemo,
     /// Clears the add log. Jobs and keys are kept.
     ClearLog,
     /// Fails a job permanently, even if it has attempts left. Later reports from its worker are ignored.

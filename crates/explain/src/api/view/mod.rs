@@ -66,8 +66,9 @@ pub use schedules::{ScheduleRow, SchedulesView};
 pub use settings::{DataChoice, DataKind, SettingChange, SettingsView};
 pub use story::{StoryEvent, StoryEventKind};
 pub use system::{
-    BrokerState, ClientProcess, ClientRole, ClientsView, ConfigureQueue, DedupWindow, Lease, NavCounts, Notice,
-    Overview, ProtocolProblem, QueueConfig, QueueNoteKind, QueueRow, QueueWorker, QueuesView, RedisPortView, WorkerRow,
+    BrokerState, ClientProcess, ClientRole, ClientsView, ConfigureQueue, DedupWindow, DemoView, Lease, NavCounts,
+    Notice, Overview, ProtocolProblem, QueueConfig, QueueNoteKind, QueueRow, QueueWorker, QueuesView, RedisPortView,
+    WorkerRow,
 };
 pub use webhooks::{WebhookRow, WebhooksView};
 pub use what_if::{ActiveRule, RulePreview, WhatIfAdd, WhatIfField, WhatIfGroup, WhatIfQueue, WhatIfValue, WhatIfView};

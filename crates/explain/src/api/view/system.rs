@@ -60,6 +60,22 @@ pub struct Overview {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub place: Option<Box<ConnectionView>>,
+    /// Present while the local broker has data of the sample application.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub demo: Option<DemoView>,
+}
+
+/// The state of the sample application.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct DemoView {
+    pub is_running: bool,
+    /// The queues that have sample jobs.
+    pub queues: Vec<String>,
+    /// Why the application stopped early.
+    pub error: Option<String>,
 }
 
 /// How the local broker serves Redis clients.
