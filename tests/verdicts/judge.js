@@ -1,18 +1,17 @@
 // Says which exit codes are right, from what has happened to a world's jobs and from the times that docs/cli.md promises.
 'use strict';
 const { KEY_TTL, TIGHT } = require('./libraries');
-const { MINUTE } = require('./scenario');
+const { ENDINGS, MINUTE } = require('./scenario');
 const { CHECK_AT } = require('./world');
 
 /** The documented 2 and 15 minutes, with time for a running job and its lock to end. */
 const WORKER_PATIENCE = 4 * MINUTE;
 const PATIENCE = 20 * MINUTE;
-const RESTART_TIME = 2 * MINUTE;
-const IN_TIME = 10 * MINUTE;
+const IN_TIME = 14 * MINUTE;
 
 /** Records the state at the time of the check. */
 function snapshot(world) {
-  const { scenario, activeAt, leftAt } = world;
+  const { scenario, leftAt } = world;
   const all = [...world.jobs.values()];
   const open = [];
   for (const job of all) {
@@ -21,12 +20,9 @@ function snapshot(world) {
     open.push({ job, readyAt: job.readyAt, turnAt: Math.max(job.readyAt, ...olderStarts) });
   }
   const hasWorker = Boolean(world.driver.worker);
-  const waitsSince = world.interrupted.length ? 0 : Math.min(...open.map(({ readyAt }) => readyAt));
-  // A schedule's job is not in the record, and may be due.
-  const isRestartLate = !hasWorker && CHECK_AT - Math.max(activeAt, scenario.schedule ? 0 : waitsSince) >= RESTART_TIME;
   // A broker does not list a bunqueue queue that has no jobs and no registered worker, so its name could be a mistake.
   const isUnlisted = scenario.library === 'bunqueue' && scenario.removeOnComplete && all.every(job => job.outcome);
-  return { open, hasWorker, leftAt, isRestartLate, isUnlisted };
+  return { open, hasWorker, leftAt, isUnlisted };
 }
 
 function lacksEvidence({ library, trimsEvents, hidesClients, removeOnComplete, limit, schedule, hasFlows }) {
@@ -55,6 +51,11 @@ function findStuckJob(world, { open, hasWorker, leftAt }) {
   return undefined;
 }
 
+/** Returns whether a job completed in a period before the check. */
+function hasCompleted({ completions }, period) {
+  return completions.some(at => at >= CHECK_AT - period && at <= CHECK_AT);
+}
+
 function hasStoppedSchedule({ scenario, tickTimes }) {
   const hasEnded = tickTimes.length >= scenario.scheduleLimit;
   return scenario.schedule && scenario.mishap === 'delayed jobs deleted' && !hasEnded && !tickTimes.some(at => at > CHECK_AT) && scenario.order === 'fifo';
@@ -73,7 +74,7 @@ function judgeQueue(world, before) {
     const hasEvents = scenario.library.startsWith('bullmq') && !scenario.trimsEvents;
     return { truth: 'stuck', codes: hasEvents ? failing : [1, 3], isFixed: () => world.tickTimes.length > ticks };
   }
-  const isWorking = ['none', 'restarts'].includes(scenario.mishap) && !before.isRestartLate;
+  const isWorking = scenario.mishap === 'none' || (scenario.mishap === 'restarts' && hasCompleted(world, MINUTE));
   const isInTime = before.open.every(({ job, readyAt }) => (job.attemptEndedAt ?? Infinity) - readyAt <= IN_TIME && job.attemptEndedAt > CHECK_AT);
   const mayStarveTicks = scenario.schedule && scenario.order !== 'fifo';
   if (isWorking && !mayStarveTicks && (isInTime || (scenario.order === 'fifo' && before.hasWorker))) return { truth: 'healthy', codes: passing };
@@ -102,4 +103,48 @@ function judgeKeys(world) {
   return isClear ? { truth: 'healthy', codes: world.before.isUnlisted ? [0, 1] : [0] } : { truth: 'unclear', codes: [0, 1, 3] };
 }
 
-module.exports = { judgeKeys, judgeQueue, snapshot };
+/** Returns the jobs that had been due for a period at the time of the check, without completing, and that no later success makes up for. */
+function findUndone(world, period) {
+  const lastCompletion = world.completions.findLast(at => at <= CHECK_AT) ?? -1;
+  const isSettled = job => job.finishedAt <= (job.outcome === 'failed' ? lastCompletion : CHECK_AT);
+  return [...world.jobs.values()].filter(job => job.dueAt <= CHECK_AT - period && !isSettled(job));
+}
+
+/** Returns whether adds have long been asking for the work of one key, none of which ever completes. */
+function hasStarvedKey({ adds, scenario }) {
+  return [...new Set(adds.map(add => add.identity))].some(identity => {
+    const own = adds.filter(add => add.identity === identity);
+    const lastEnd = Math.max(-1, ...own.map(add => add.job?.finishedAt ?? -1));
+    return own.filter(add => add.at > lastEnd && add.at + scenario.delay <= CHECK_AT - PATIENCE).length > 2;
+  });
+}
+
+/** Judges `check`, which must report a queue whose work does not get done, and pass one whose work does. */
+function judgeWork(world) {
+  const { scenario, before, completions } = world;
+  const isOdd = scenario.mishap in ENDINGS || scenario.identity === 'debounce';
+  const queue = isOdd ? {} : judgeQueue(world, before);
+  const keys = scenario.identity ? judgeKeys(world) : { truth: 'healthy' };
+  const doubt = lacksEvidence(scenario) || before.isUnlisted || keys.truth !== 'healthy' ? [1] : [];
+  const stuck = { truth: 'stuck', codes: [3, ...doubt] };
+  // Without the events, a connection cannot see the adds that an ID has blocked.
+  if (keys.truth === 'stuck') return { ...stuck, warning: 'unverified-job-id' };
+  if (queue.truth === 'stuck') return { ...stuck, codes: queue.codes };
+  const isLate = world.mishapAt <= CHECK_AT - PATIENCE;
+  const undone = findUndone(world, PATIENCE).filter(job => job.backoff < IN_TIME && !job.blockedAt);
+  const hasStopped = isLate && undone.length > 0 && !completions.some(at => at > CHECK_AT - PATIENCE);
+  if (scenario.mishap === 'paused') return hasStopped ? { ...stuck, warning: 'long-pause' } : { truth: 'healthy', codes: [0, ...doubt] };
+  if (hasStopped && (isOdd || scenario.mishap === 'loses locks')) return { ...stuck, warning: 'no-completions' };
+  const isKeyOnly = scenario.identity === 'debounce' || (scenario.mishap === 'one job retries forever' && scenario.identity !== 'key with TTL');
+  if (isKeyOnly && isLate && scenario.backoff < IN_TIME && hasStarvedKey(world)) return stuck;
+  const mayLoseTicks = scenario.schedule && (scenario.order !== 'fifo' || scenario.mishap.includes('deleted') || (isLate && !hasCompleted(world, IN_TIME)));
+  const isOnTime = findUndone(world, IN_TIME).length === 0;
+  const hasVictim = isLate && scenario.mishap !== 'none' && !scenario.mishap.includes('deleted');
+  const isMoving = hasCompleted(world, IN_TIME) && (queue.truth === 'healthy' || (scenario.order === 'fifo' && !hasVictim));
+  const hasWorker = before.hasWorker || queue.truth === 'healthy' || (before.open.length === 0 && !scenario.schedule);
+  const hasBlockedAdd = keys.truth !== 'healthy' && world.adds.some(add => !add.job && add.at <= CHECK_AT);
+  if ((isOnTime || isMoving || scenario.reportsProgress) && hasWorker && !mayLoseTicks && !hasBlockedAdd) return { truth: 'healthy', codes: [0, ...doubt] };
+  return { truth: 'unclear', codes: [0, 1, 3] };
+}
+
+module.exports = { judgeKeys, judgeQueue, judgeWork, snapshot };

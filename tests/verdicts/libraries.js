@@ -12,6 +12,8 @@ const SCHEDULE_EVERY = 5 * MINUTE;
 const KEY_TTL = 10 * MINUTE;
 const ATTEMPTS = 2;
 
+const attemptsOf = ({ mishap }) => (mishap.endsWith('retries forever') ? 1000 : ATTEMPTS);
+
 class OnRedis {
   constructor(name, scenario, port) {
     Object.assign(this, { name, scenario, library: require(scenario.library), connection: { host: '127.0.0.1', port } });
@@ -25,7 +27,8 @@ class OnRedis {
 
   options({ identity, order }, keyOption) {
     const { removeOnComplete, removeOnFail, delay, backoff } = this.scenario;
-    const options = { removeOnComplete, removeOnFail, delay, backoff: backoff || undefined, attempts: ATTEMPTS, ...order };
+    const options = { removeOnComplete, removeOnFail, delay, backoff: backoff || undefined, attempts: attemptsOf(this.scenario), ...order };
+    if (this.scenario.identity === 'debounce') return { ...options, deduplication: { id: identity, ttl: delay, extend: true, replace: true } };
     if (this.scenario.identity === 'jobId') return { ...options, jobId: identity };
     if (identity) options[keyOption] = this.scenario.identity === 'key' ? { id: identity } : { id: identity, ttl: KEY_TTL };
     return options;
@@ -70,7 +73,7 @@ class OnRedis {
 
   async close() {
     await this.stopWorker();
-    await Promise.all([this.queue.close(), this.flows?.close(), this.redis.quit()]);
+    await Promise.all([this.queue.close(), this.flows?.close(), this.workless?.close(), this.redis.quit()]);
   }
 }
 
@@ -79,6 +82,7 @@ class BullMq extends OnRedis {
     const { connection, scenario } = this;
     this.queue = new this.library.Queue(this.name, { connection });
     if (scenario.hasFlows) this.flows = new this.library.FlowProducer({ connection });
+    if (scenario.mishap === 'awaits children') this.workless = new this.library.Queue(`${this.name}-parts`, { connection });
     await this.queue.waitUntilReady();
     if (scenario.limit === 'rate') await this.queue.setGlobalRateLimit(TIGHT.max, TIGHT.duration);
     if (scenario.limit === 'concurrency') await this.queue.setGlobalConcurrency(1);
@@ -125,8 +129,15 @@ class BullMq extends OnRedis {
     return job && { id: job.id, label: job.data?.label, isTick: job.name === 'tick', isDoomed: Boolean(job.deferredFailure), job };
   }
 
+  async putBack({ job }, ending) {
+    if (ending === 'postpones') return job.moveToDelayed(Date.now() + MINUTE, 'token');
+    if (ending === 'gives back') return job.moveToWait('token');
+    await this.workless.add('part', {}, { parent: { id: job.id, queue: job.queueQualifiedName } });
+    return job.moveToWaitingChildren('token');
+  }
+
   async finish({ job, isDoomed }, fails) {
-    if (isDoomed) await job.moveToFailed(new this.library.UnrecoverableError(job.deferredFailure), 'token', false);
+    if (isDoomed) await job.moveToFailed(new this.library.UnrecoverableError(job.deferredFailure ?? 'invalid'), 'token', false);
     else if (fails) await job.moveToFailed(new Error('down'), 'token', false);
     else await job.moveToCompleted(1, 'token', false);
   }
@@ -174,7 +185,8 @@ class Bull extends OnRedis {
     return job && { id: String(job.id), label: job.data?.label, isTick: job.name === 'tick', job };
   }
 
-  async finish({ job }, fails) {
+  async finish({ job, isDoomed }, fails) {
+    if (isDoomed) await job.discard();
     await (fails ? job.moveToFailed(new Error('down')) : job.moveToCompleted(1, false, true));
   }
 }
@@ -221,7 +233,7 @@ class Bunqueue {
 
   async add({ label, identity, order, child }) {
     const { removeOnComplete, removeOnFail, delay, backoff } = this.scenario;
-    const job = { data: { label }, removeOnComplete, removeOnFail, delay, maxAttempts: ATTEMPTS, backoff: { type: 'fixed', delay: backoff }, ...order };
+    const job = { data: { label }, removeOnComplete, removeOnFail, delay, maxAttempts: attemptsOf(this.scenario), backoff: { type: 'fixed', delay: backoff }, ...order };
     if (this.scenario.identity === 'jobId') job.jobId = identity;
     else if (identity) Object.assign(job, { uniqueKey: identity, dedup: this.scenario.identity === 'key' ? undefined : { ttl: KEY_TTL } });
     if (child) Object.assign(job, { delay: 0, dependsOn: [(await this.call('PUSH', { data: { label: child }, maxAttempts: ATTEMPTS, backoff: 0 })).id] });
@@ -254,6 +266,10 @@ class Bunqueue {
     return job && { id: job.id, label: job.data.label, isTick: job.data.isTick, token };
   }
 
+  putBack({ id, token }, ending) {
+    return ending === 'postpones' ? this.worker.call('MoveToDelayed', { id, token, delay: MINUTE }) : this.worker.call('MoveToWait', { id, token });
+  }
+
   finish({ id, token }, fails) {
     return this.worker.call(fails ? 'FAIL' : 'ACK', { id, token });
   }
@@ -275,4 +291,4 @@ async function openQueue(name, scenario, port) {
   return driver;
 }
 
-module.exports = { ATTEMPTS, KEY_TTL, TIGHT, openQueue };
+module.exports = { ATTEMPTS, KEY_TTL, TIGHT, attemptsOf, openQueue };

@@ -6,8 +6,8 @@
 const { execFile } = require('node:child_process');
 const { once } = require('node:events');
 const net = require('node:net');
-const { judgeKeys, judgeQueue, snapshot } = require('./judge');
-const { MINUTE } = require('./scenario');
+const { judgeKeys, judgeQueue, judgeWork, snapshot } = require('./judge');
+const { ENDINGS, MINUTE } = require('./scenario');
 const { CHECK_AT, STEP, World } = require('./world');
 
 const END_AT = CHECK_AT + 60 * MINUTE;
@@ -64,6 +64,19 @@ async function check(world, command) {
   return run(program, [command, world.address, '--queue', world.name, '--check', '--json']);
 }
 
+/** Uses the broker's own address if it can, as a user does. */
+function checkWork({ name, address, scenario }) {
+  return run(program, ['check', scenario.hidesClients ? address : `127.0.0.1:${port}`, '--queue', name, '--json']);
+}
+
+function workResult(world) {
+  const verdict = judgeWork(world);
+  const rows = world.workCheck.out.split('\n').filter(Boolean).map(line => JSON.parse(line));
+  const found = rows.map(row => row.code);
+  const { isRight, said, ...rest } = result(world, 'check', verdict, world.workCheck);
+  return { ...rest, found, isRight: isRight || found.includes(verdict.warning), said: said + rows.map(row => `${row.code}: ${row.problem}\n`).join('') };
+}
+
 async function runPrinted(command) {
   return run('sh', ['-c', `${command.replace('onceoverd', '"$0"')} --yes`, program]);
 }
@@ -111,6 +124,10 @@ async function main() {
   await playUntil(CHECK_AT, worlds);
   for (const world of worlds) {
     world.before = snapshot(world);
+    if (world.scenario.trimsEvents) await world.driver.trimEvents();
+    world.workCheck = await checkWork(world);
+    // The other checks ask only whether jobs start.
+    if (world.scenario.mishap in ENDINGS || world.scenario.identity === 'debounce') continue;
     [world.queueCheck, world.keyCheck] = await Promise.all([check(world, 'queues'), world.scenario.identity && check(world, 'keys')]);
   }
   const isDecided = world => !world.scenario.identity && !world.scenario.schedule && world.before.open.every(({ job }) => job.outcome);
@@ -118,6 +135,8 @@ async function main() {
   const results = [];
   let unfixed = [];
   for (const world of worlds) {
+    results.push(workResult(world));
+    if (!world.queueCheck) continue;
     world.verdict = judgeQueue(world, world.before);
     world.result = result(world, 'queues', world.verdict, world.queueCheck);
     results.push(world.result);

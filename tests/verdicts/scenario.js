@@ -5,6 +5,37 @@ const SECOND = 1000;
 const MINUTE = 60 * SECOND;
 const LIBRARIES = ['bullmq5', 'bullmq6', 'bull3', 'bull4', 'bunqueue'];
 
+/** The ways to end a run without completing the job, besides crashing and losing the lock, with the libraries that have them. */
+const ENDINGS = {
+  'always fails': /./,
+  'retries forever': /./,
+  'one job retries forever': /./,
+  'gives up': /bull/,
+  'postpones': /bullmq|bunqueue/,
+  'gives back': /bullmq|bunqueue/,
+  'awaits children': /bullmq/,
+};
+const PLAIN = {
+  every: MINUTE, burst: 0, takes: 30 * SECOND, concurrency: 3, removeOnComplete: false, removeOnFail: false, order: 'fifo', delay: 0,
+  failures: 0, backoff: 0, maxStalledCount: 1e6, mishap: 'none', before: 40 * MINUTE, registers: true, library: 'bullmq5',
+};
+/** The first seeds play what is too rare to leave to chance. */
+const CHOSEN = [
+  ...Object.keys(ENDINGS).map(mishap => ({ mishap, identity: mishap.startsWith('one') ? 'key' : null })),
+  { mishap: 'crashes' },
+  { mishap: 'stops fetching' },
+  { mishap: 'hangs' },
+  { mishap: 'loses locks' },
+  { mishap: 'paused' },
+  { mishap: 'job deleted', identity: 'key', takes: 180 * SECOND },
+  { mishap: 'delayed jobs deleted', schedule: 'scheduler' },
+  { mishap: 'always fails', identity: 'jobId', removeOnComplete: true },
+  { failures: 1, identity: 'key', hasFlows: true, library: 'bunqueue' },
+  { order: 'lifo', concurrency: 1, takes: 180 * SECOND },
+  { identity: 'debounce', delay: 20 * MINUTE },
+  { takes: 40 * MINUTE, every: 20 * MINUTE, reportsProgress: true },
+];
+
 function randomFrom(seed) {
   let state = Math.imul(seed, 0x9e3779b1) | 1;
   return () => {
@@ -17,6 +48,7 @@ function randomFrom(seed) {
 
 function generate(seed) {
   const random = randomFrom(seed);
+  if (seed <= CHOSEN.length) return { scenario: { ...PLAIN, ...CHOSEN[seed - 1] }, random };
   const pick = (...choices) => choices[Math.floor(random() * choices.length)];
   const library = LIBRARIES[seed % LIBRARIES.length];
   const isBullMq = library.startsWith('bullmq');
@@ -52,6 +84,7 @@ function generate(seed) {
     trimsEvents: isBullMq && pick(false, false, false, true),
     hidesClients: isOnRedis && pick(false, false, false, true),
   };
+  if (random() < 0.25) scenario.mishap = pick(...Object.keys(ENDINGS).filter(ending => ENDINGS[ending].test(library)));
   return { scenario, random };
 }
 
@@ -64,4 +97,4 @@ function chooseOrder(order, random) {
   return {};
 }
 
-module.exports = { MINUTE, SECOND, chooseOrder, generate };
+module.exports = { ENDINGS, MINUTE, SECOND, chooseOrder, generate };

@@ -1,15 +1,20 @@
-"""Checks `queues --check` and `keys --check` against what happens next; see judge.js. VERDICT_SEEDS=FIRST-LAST plays other scenarios."""
+"""Compares `check`, `queues --check` and `keys --check` with what happens next; see judge.js. VERDICT_SEEDS=FIRST-LAST plays other scenarios."""
 import os
 from pathlib import Path
 
 import pytest
 
+from kit.assertions import same
 from kit.broker import program
 from kit.ephemeral import EphemeralBroker
 from redis_server import node
 
 FIRST, _, LAST = os.environ.get("VERDICT_SEEDS", "1-50").partition("-")
-SEEDS, SEEDS_PER_TEST = range(int(FIRST), int(LAST or FIRST) + 1), 25
+SEEDS, SEEDS_PER_TEST = range(int(FIRST), int(LAST or FIRST) + 1), 50
+UNJUDGED_MAX = 0.15
+# tests/check has the codes that no worker's behavior can cause.
+CODES = {"no-workers", "not-moving", "no-completions", "stalling", "long-running", "overtaken", "stopped-schedule", "long-pause",
+         "stuck-key", "stuck-job-id", "blocked-flow", "starved-key", "postponed-job"}
 
 
 def play(first, count):
@@ -29,4 +34,9 @@ def test_random_scenarios(first):
     wrong = [describe(result) for result in results if not result["isRight"] or result.get("isFixed") is False]
     if wrong:
         pytest.fail("\n".join(wrong), pytrace=False)
-    assert sum(result["truth"] != "unclear" for result in results) >= count // 2, "most scenarios had no clear outcome"
+    judged = [result for result in results if result["command"] == "check" and result["truth"] != "unclear"]
+    print(f"Judged {len(judged)} of {count} queues.")
+    if first == 1 and count == SEEDS_PER_TEST:
+        assert count - len(judged) <= UNJUDGED_MAX * count, "too many scenarios had no clear outcome"
+        same(CODES - {code for result in judged if result["truth"] == "stuck" for code in result["found"]}, set())
+    assert len(judged) >= count // 2, "most scenarios had no clear outcome"

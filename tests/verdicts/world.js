@@ -1,6 +1,6 @@
 // Plays one scenario, and records what happens to each job.
 'use strict';
-const { ATTEMPTS, openQueue } = require('./libraries');
+const { ATTEMPTS, attemptsOf, openQueue } = require('./libraries');
 const { MINUTE, SECOND, chooseOrder, generate } = require('./scenario');
 
 const STEP = 30 * SECOND;
@@ -16,8 +16,8 @@ class World {
   running = [];
   /** The runs whose locks were lost, until the stall check has dealt with them. */
   interrupted = [];
-  /** When a job last started or finished. */
-  activeAt = 0;
+  /** When any job completed, including those of the schedule. */
+  completions = [];
   mishap = 'none';
 
   constructor(seed) {
@@ -50,9 +50,10 @@ class World {
     const child = canBeParent && this.random() < 0.5 ? `${label}-child` : undefined;
     const id = await this.driver.add({ label, identity, child, order: chooseOrder(this.scenario.order, this.random) });
     const job = { id, attempts: 0, readyAt: child ? Infinity : now + delay, backoff: this.scenario.backoff };
+    job.dueAt = now + (child ? 0 : delay);
     if (identity) this.adds.push({ identity, at: now, job: id && job });
     if (id) this.jobs.set(label, job);
-    if (id && child) this.jobs.set(child, { attempts: 0, readyAt: now, backoff: 0, parent: job });
+    if (id && child) this.jobs.set(child, { attempts: 0, readyAt: now, dueAt: now, backoff: 0, parent: job });
   }
 
   async startMishap(now) {
@@ -88,13 +89,18 @@ class World {
 
   async work(now) {
     for (const run of [...this.running]) {
+      if (this.scenario.reportsProgress) await run.job.updateProgress(now);
       if (now < run.endsAt || this.suffers(run, 'hangs')) continue;
       this.running.splice(this.running.indexOf(run), 1);
       if (this.suffers(run, 'loses locks')) {
         await this.driver.loseLock(run);
         this.interrupted.push(run);
+      } else if (['postpones', 'gives back', 'awaits children'].includes(this.mishap)) {
+        await this.driver.putBack(run, this.mishap);
+      } else if (['always fails', 'gives up'].includes(this.mishap) || this.suffers(run, 'retries forever')) {
+        await this.finish({ ...run, isDoomed: this.mishap === 'gives up' }, now, true);
       } else {
-        await this.finish(run, now, this.random() < this.scenario.failures);
+        await this.finish(run, now, this.random() < this.scenario.failures && this.jobs.has(run.label));
       }
     }
     if (this.interrupted.length) await this.checkStalls(now);
@@ -117,7 +123,6 @@ class World {
     const job = this.jobs.get(run.label);
     const isRestart = this.interrupted.some(other => other.id === run.id);
     this.interrupted = this.interrupted.filter(other => other.id !== run.id);
-    this.activeAt = now;
     if (job && !isRestart) job.startedAt = now;
     if (run.isTick && !isRestart) this.tickTimes.push(now);
     if (run.isDoomed) await this.finish(run, now, true);
@@ -126,12 +131,12 @@ class World {
 
   async finish(run, now, fails) {
     const job = this.jobs.get(run.label);
-    await this.driver.finish(run, fails && Boolean(job));
-    this.activeAt = now;
+    await this.driver.finish(run, fails);
+    if (!fails) this.completions.push(now);
     if (!job) return;
     job.attemptEndedAt = now;
     // bunqueue adds up to a fifth to a backoff.
-    if (fails && !run.isDoomed && ++job.attempts < ATTEMPTS) job.readyAt = now + job.backoff * (this.driver.checkStalls ? 1 : 1.2);
+    if (fails && !run.isDoomed && ++job.attempts < (job.parent ? ATTEMPTS : attemptsOf(this.scenario))) job.readyAt = now + job.backoff * (this.driver.checkStalls ? 1 : 1.2);
     else Object.assign(job, { finishedAt: now, outcome: fails ? 'failed' : 'completed' });
     if (job.parent && !fails) job.parent.readyAt = now;
     if (job.parent && job.outcome === 'failed') job.parent.blockedAt = now;

@@ -133,7 +133,7 @@ pub enum RuleAction {
 // clap cannot parse `[ADDRESS] <KEY>` if flags come between the two. So both are optional, and `ServerArgs::take_operand` sorts them.
 #[derive(Subcommand)]
 pub(crate) enum ClientCommand {
-    /// Find stuck keys, queues that are not moving, and likely bugs
+    /// Find work that does not get done, stuck keys, and likely bugs
     #[command(after_help = footer(
         &["check", "check redis://localhost:6379 --strict --ignore queued-copies:views"],
         Some("An error was found, or with --strict a warning"),

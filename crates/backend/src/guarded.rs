@@ -4,6 +4,7 @@ use crate::budget::{CALL_TIMEOUT, LARGE_BYTES, PREVIEW_BYTES, ROUND_TRIP_BYTES};
 use crate::other_libraries::Libraries;
 use crate::pages::Failing;
 use crate::record::JobEnd;
+use crate::runs::RunHistory;
 use crate::tally::ChangeCounter;
 use crate::{
     Add, AddKey, AddSource, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleanup, Content, Error, ErrorKind,
@@ -179,6 +180,14 @@ impl Backend for Guarded {
 
     fn watch_queues(&self) -> Box<dyn Pages<QueueUpdate>> {
         self.list(None, || self.backend.watch_queues(), |_| {})
+    }
+
+    async fn runs(&self, queue: &Queue, now: i64) -> Result<RunHistory> {
+        self.read(self.backend.runs(queue, now)).await
+    }
+
+    async fn rejection(&self) -> Result<Option<String>> {
+        self.read(self.backend.rejection()).await
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue> {

@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 
 /// Field names in lowercase, without punctuation.
 const TRACE_NAMES: &str = "trace traceid traceparent tracestate tracecontext spanid parentspanid sentrytrace baggage \
-    correlationid requestid reqid xrequestid xcorrelationid";
+    correlationid xcorrelationid";
 const TIME_NAMES: &str = "timestamp ts time now at sentat";
 /// Names such as `createdAt` are times too, except for these, which the program chooses.
 const CHOSEN_TIME_NAMES: &str = "scheduledat plannedat expiredat delayedat";
+const PATHS_MAX: usize = 8;
+const DAY_MS: i64 = 86_400_000;
 const MINUTE_MS: i64 = 60_000;
 /// Timestamps from 2001 to 2286, in seconds.
 const EPOCH_SECONDS: std::ops::Range<f64> = 1e9..1e10;
@@ -25,15 +27,10 @@ pub struct Essence {
 impl Essence {
     /// With `added_at`, a timestamp is incidental only if it is the time of the add. Returns `None` unless the text can be parsed exactly.
     pub fn of(json: &str, added_at: Option<i64>) -> Option<Essence> {
-        let whole: Value = json.parse().ok()?;
-        let mut rest = whole.clone();
+        let mut rest: Value = json.parse().ok()?;
         let mut removed = BTreeMap::new();
         if !strip(&mut rest, "", added_at, &mut removed) {
             return None;
-        }
-        // A payload's only ID names the work, as in `{ "requestId": "…" }`.
-        if is_empty(&rest) && removed.keys().any(|path| simplify(path).ends_with("requestid")) {
-            return Some(Essence { rest: whole, removed: BTreeMap::new() });
         }
         Some(Essence { rest, removed })
     }
@@ -42,28 +39,54 @@ impl Essence {
     pub fn is_empty(&self) -> bool {
         is_empty(&self.rest)
     }
+}
 
-    /// Returns the paths of the incidental fields that differ.
-    pub fn differences(&self, other: &Essence) -> Vec<String> {
-        let mut paths = Vec::new();
-        for path in self.removed.keys().chain(other.removed.keys()) {
-            if self.removed.get(path) != other.removed.get(path) && !paths.contains(path) {
-                paths.push(path.clone());
+/// The paths of the first few fields in which two payloads differ.
+#[derive(Debug, Default)]
+pub struct Differences {
+    pub paths: Vec<String>,
+    /// Whether any difference is not incidental.
+    pub is_change: bool,
+}
+
+impl Differences {
+    /// Compares the payload that was `sent` at a time with the one that was `kept`. Returns `None` unless both can be parsed exactly.
+    pub fn between(sent: &str, kept: &str, sent_at: i64) -> Option<Differences> {
+        Essence::of(sent, None).and(Essence::of(kept, None))?;
+        let mut differences = Differences::default();
+        differences.compare("", &sent.parse().ok()?, &kept.parse().ok()?, sent_at);
+        Some(differences)
+    }
+
+    fn compare(&mut self, parent: &str, sent: &Value, kept: &Value, sent_at: i64) {
+        let (Value::Object(sent), Value::Object(kept)) = (sent, kept) else {
+            self.is_change |= sent != kept;
+            return;
+        };
+        for name in sent.keys().chain(kept.keys().filter(|name| !sent.contains_key(*name))) {
+            let path = if parent.is_empty() { name.clone() } else { format!("{parent}.{name}") };
+            match sent.get(name).zip(kept.get(name)) {
+                Some((new, old)) if new == old => continue,
+                Some((new, old)) if new.is_object() && old.is_object() => {
+                    self.compare(&path, new, old, sent_at);
+                    continue;
+                }
+                Some((new, old)) if is_incidental(name, new, Some(sent_at)) && is_incidental(name, old, None) => {}
+                // A field that only one of them has, such as `deletedAt`, is a change too.
+                _ => self.is_change = true,
+            }
+            if self.paths.len() < PATHS_MAX {
+                self.paths.push(path);
             }
         }
-        paths
     }
 }
 
-/// Returns the fields in which two payloads differ, if all of them are incidental. Otherwise returns nothing.
-pub fn only_differences(first: &str, second: &str) -> Vec<String> {
-    match (Essence::of(first, None), Essence::of(second, None)) {
-        // A field that only one of them has, such as `deletedAt`, is a change.
-        (Some(first), Some(second)) if first.rest == second.rest && first.removed.keys().eq(second.removed.keys()) => {
-            first.differences(&second)
-        }
-        _ => Vec::new(),
-    }
+/// Returns whether a text contains the whole date of a timestamp, in any time zone, as `2026-12-31` or `20261231`.
+pub fn has_date(text: &str, at: i64) -> bool {
+    let times = [-DAY_MS, 0, DAY_MS].map(|offset| chrono::DateTime::from_timestamp_millis(at.saturating_add(offset)));
+    let mut dates = times.into_iter().flatten().map(|time| time.date_naive().to_string());
+    dates.any(|date| text.contains(&date) || text.contains(&date.replace('-', "")))
 }
 
 fn is_empty(value: &Value) -> bool {
@@ -136,8 +159,8 @@ mod tests {
         let cases: [(&str, &str, &str); 11] = [
             (r#"{"a":1,"sentAt":1798687089861}"#, r#"{"sentAt":1798687089999,"a":1}"#, "sentAt"),
             (r#"{"a":1,"meta":{"trace_id":"x"}}"#, r#"{"a":1,"meta":{"trace_id":"y"}}"#, "meta.trace_id"),
-            (r#"{"a":1,"requestId":"x"}"#, r#"{"a":1,"requestId":"y"}"#, "requestId"),
-            (r#"{"created_at":"2026-12-31T03:00:01.5"}"#, r#"{"created_at":"2026-12-31T03:00:02Z"}"#, "created_at"),
+            (r#"{"a":1,"requestId":"x"}"#, r#"{"a":1,"requestId":"y"}"#, ""),
+            (r#"{"created_at":"2026-12-31T03:18:01.5"}"#, r#"{"created_at":"2026-12-31T03:00:02Z"}"#, "created_at"),
             (r#"{"requestId":"x"}"#, r#"{"requestId":"y"}"#, ""),
             (r#"{"a":1,"requestId":7}"#, r#"{"a":1,"requestId":8}"#, ""),
             (r#"{"a":1,"traceId":"x"}"#, r#"{"a":2,"traceId":"y"}"#, ""),
@@ -147,7 +170,8 @@ mod tests {
             (r#"{"a":[100000000000000000001],"trace":"x"}"#, r#"{"a":[100000000000000000002],"trace":"y"}"#, ""),
         ];
         for (first, second, paths) in cases {
-            assert_eq!(only_differences(first, second).join(" "), paths, "{first}");
+            let found = Differences::between(first, second, 1_798_687_089_900).filter(|found| !found.is_change);
+            assert_eq!(found.unwrap_or_default().paths.join(" "), paths, "{first}");
         }
     }
 

@@ -90,8 +90,22 @@ pub fn parse(library: Library, options: &Value, existing: Option<(&Value, Option
         has_debounce: false,
         delay_ms: options["delay"].as_f64().unwrap_or(0.0) as u64,
         unknown: paths,
+        unused: unused(options, key_option),
         discarded: RUN_OPTIONS.split(' ').filter(is_set).filter(differs).map(str::to_owned).collect(),
     }
+}
+
+fn unused(options: &Value, key_option: &str) -> Vec<String> {
+    let mut names = Vec::new();
+    // A library that schedules a job also numbers its runs.
+    if options["repeat"].is_object() && options["repeat"]["count"].is_null() && options["prevMillis"].is_null() {
+        names.push("repeat".to_owned());
+    }
+    let key = &options[key_option];
+    if key.is_object() && (key["id"].is_null() || key["id"] == "") {
+        names.push(long_name(key_option).to_owned());
+    }
+    names
 }
 
 /// The library computes the delay of a repeatable job, and programs often compute one from a fixed time.

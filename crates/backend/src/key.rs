@@ -309,6 +309,7 @@ impl Key {
     pub fn with_blocked_add(mut self, at: i64) -> Key {
         if self.kind == KeyKind::JobId && self.owner.as_ref().is_some_and(|owner| owner.added_at <= Some(at)) {
             self.merge_duplicates(Some(Duplicates { count: 1, is_minimum: true, last_at: Some(at) }));
+            self.duplicates = self.duplicates.map(|adds| Duplicates { last_at: adds.last_at.max(Some(at)), ..adds });
         }
         self
     }

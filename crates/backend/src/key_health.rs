@@ -58,6 +58,7 @@ impl Key {
     pub fn health(&self) -> KeyHealth<'_> {
         match (self.lasting_block(), self.duplicates.map(|adds| adds.count)) {
             (Some(_), Some(0)) if self.kind == KeyKind::JobId => KeyHealth::Healthy,
+            (Some(StuckReason::Retained), Some(_)) if self.has_failed_since_last_add() => KeyHealth::Healthy,
             (Some(_), None) if self.is_generated_id => KeyHealth::Healthy,
             (Some(StuckReason::Retained), None) => KeyHealth::Doubtful(Doubt::UnrecordedAdds),
             (Some(reason), _) => KeyHealth::Stuck(reason),
@@ -71,6 +72,19 @@ impl Key {
             }
             (None, _) => KeyHealth::Healthy,
         }
+    }
+
+    /// Returns whether all duplicates came before the owner failed, when they were rightly dropped.
+    fn has_failed_since_last_add(&self) -> bool {
+        let failed_at =
+            self.owner.as_ref().filter(|owner| owner.state == JobState::Failed).and_then(|owner| owner.finished_at);
+        self.duplicates.and_then(|adds| adds.last_at).is_some_and(|at| Some(at) < failed_at)
+    }
+
+    /// Returns whether this is the ID of a failed job, without any sign that a program has used the ID since.
+    pub fn is_unused_failed_id(&self) -> bool {
+        let has_failed = self.owner.as_ref().is_some_and(|owner| owner.state == JobState::Failed);
+        self.kind == KeyKind::JobId && has_failed && !self.is_stuck()
     }
 
     /// Returns why an add would be blocked however long it waited, whether or not any add has been blocked yet.

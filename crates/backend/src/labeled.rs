@@ -3,6 +3,7 @@
 
 use crate::other_libraries::Libraries;
 use crate::record::JobEnd;
+use crate::runs::RunHistory;
 use crate::{
     Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, CleanBatch, Cleaned, Cleanup, Guarded, IdentityCheck,
     Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks, JobSearch, JobsQuery, Key, NewJob, Omission,
@@ -163,6 +164,11 @@ impl Backend for Labeled {
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
         self.list(self.inner.queues())
+    }
+
+    async fn runs(&self, queue: &Queue, now: i64) -> Result<RunHistory> {
+        let name = crate::QueueIdentity::parse(&queue.name.name).name;
+        self.inner.runs(&Queue { name, ..queue.clone() }, now).await
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue> {

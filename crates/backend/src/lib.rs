@@ -55,6 +55,7 @@ mod queue_identity;
 pub mod record;
 mod refusal;
 mod row_limit;
+pub mod runs;
 pub mod scripted;
 mod system;
 mod tally;
@@ -102,15 +103,20 @@ pub use refusal::{FAILED_NOT_EDITABLE, JobAction, JobLinks, Refusal};
 pub use row_limit::{OmissionLog, RowLimit};
 pub use system::{QueuePolicy, System};
 pub use tally::{ChangeCounter, Tally};
-pub use text::join_list;
+pub use text::{hash_of, join_list};
 pub use timing::{
-    COMPLETED_SAMPLES, Overtaken, Precedence, SampledJob, SampledState, Stalling, Timing, sort_in_broker_order,
+    COMPLETED_SAMPLES, Overtaken, Precedence, Progress, SampledJob, SampledState, Stalling, Timing,
+    sort_in_broker_order,
 };
 /// The clock for backends and their callers. Unlike `std::time::Instant`, it stands still in a test that pauses tokio's clock.
 pub use tokio::time::Instant;
 pub use tokio::time::sleep;
 pub use twins::{TwinSearch, WaitingParent};
 pub use writer::Writer;
+
+/// A broker's [`Backend::rejection`].
+pub const UNWRITABLE_DATABASE: &str =
+    "The broker cannot write to its database, and rejects new jobs. Check its disk space and its log.";
 
 /// The result of a function that many others await, or that another crate calls.
 ///
@@ -268,6 +274,16 @@ pub trait Backend: Send + Sync {
     /// Returns the jobs that wait for each of these, on a server where those need not be its parent.
     async fn dependents(&self, names: &[String]) -> Result<Vec<Vec<String>>> {
         Ok(vec![Vec::new(); names.len()])
+    }
+
+    /// Reads how the queue's newest runs have ended.
+    async fn runs(&self, _queue: &Queue, _now: i64) -> Result<runs::RunHistory> {
+        Ok(runs::RunHistory::default())
+    }
+
+    /// Returns why the server rejects all adds, and the fix, in one sentence each.
+    async fn rejection(&self) -> Result<Option<String>> {
+        Ok(None)
     }
 
     /// Returns how many jobs finished in each minute after `since`, or `None` if the server does not count them.

@@ -50,12 +50,8 @@ pub enum Omission {
     UncheckedJobIds { queues: u64, error: Error },
     /// A key list has all keys, but only the job IDs of this many of a queue's jobs in one state.
     JobIdLimit { queue: QueueName, state: JobState, jobs: u64 },
-    /// The user may not read this many queues, which may be intended. They were recognized only by their names.
-    ForbiddenQueues {
-        queues: u64,
-        /// The full name of one of them.
-        example: String,
-    },
+    /// The user may not read these queues, which may be intended. They were recognized only by their full names, which are sorted.
+    ForbiddenQueues { names: Vec<String> },
     /// The server has queues that this connection cannot read. The text says which, in complete sentences.
     HiddenQueues(String),
     /// The server is a replica that may not have received the latest changes.

@@ -140,6 +140,8 @@ pub struct Schedule {
     pub id: String,
     /// The name of the jobs that it adds.
     pub name: Option<String>,
+    /// A hash of the jobs' payload, if the server lists that with the schedule.
+    pub data_hash: Option<u64>,
     /// A cron pattern.
     pub pattern: Option<String>,
     /// The time zone of the pattern.
@@ -190,6 +192,8 @@ pub enum StopCause {
     Unlisted(String),
     /// The job with this ID has finished without adding another.
     NotContinued(String),
+    /// These jobs ran early and have finished, so they hold the IDs of future runs. There is at least one.
+    Taken(Vec<String>),
 }
 
 /// The number of jobs that completed, or failed, in one minute.

@@ -8,3 +8,8 @@ pub fn join_list(items: impl Iterator<Item = String>, conjunction: &str) -> Stri
         _ => items.concat(),
     }
 }
+
+/// Hashes a payload, to compare it with others in this process without keeping it.
+pub fn hash_of(value: &impl std::hash::Hash) -> u64 {
+    std::hash::BuildHasher::hash_one(&std::hash::BuildHasherDefault::<std::hash::DefaultHasher>::default(), value)
+}

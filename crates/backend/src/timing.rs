@@ -16,12 +16,18 @@ pub struct Timing {
     pub first_due_at: Option<i64>,
     /// The number of delayed jobs that were due when the queue was read.
     pub overdue: u64,
-    /// When the oldest active job started.
+    /// When the oldest active job started, or last reported progress.
     pub active_since: Option<i64>,
+    /// That job's progress.
+    pub progress: Progress,
     /// That job's ID, and whether its lock has expired.
     pub oldest_active: Option<(String, bool)>,
     /// When a job was last seen to start or finish.
     pub moved_at: Option<i64>,
+    /// When the last completed job finished, if that was read.
+    pub completed_at: Option<i64>,
+    /// When the newest sampled job became ready.
+    pub last_ready_at: Option<i64>,
     /// Until this time, jobs may have run without leaving a record.
     pub unrecorded_until: Option<i64>,
     /// Whether no job is known to have ever run, so that no worker can be restarting.
@@ -34,6 +40,16 @@ pub struct Timing {
     pub gone: Option<String>,
     /// Whether a read failed, or the jobs have no times.
     pub is_incomplete: bool,
+}
+
+/// When an active job last reported its progress.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Progress {
+    #[default]
+    None,
+    /// The server does not record the time.
+    Untimed,
+    At(i64),
 }
 
 /// An unfinished job that has stalled repeatedly.
@@ -88,23 +104,27 @@ pub struct SampledJob {
     /// 0 if the job has none.
     pub priority: i64,
     pub is_lifo: bool,
+    pub progress: Progress,
 }
 
 impl Timing {
     /// Records what the jobs show. They must be in the order in which they run, so those that have started come first.
     pub fn record(&mut self, jobs: &[SampledJob]) {
         for job in jobs {
+            let moved_at = if let Progress::At(at) = job.progress { Some(at) } else { job.started_at };
+            self.last_ready_at = self.last_ready_at.max(Some(job.ready_at));
             match job.state {
                 SampledState::Finished => continue,
                 SampledState::Waiting => self.waiting_since = earliest(self.waiting_since, Some(job.ready_at)),
                 SampledState::Active | SampledState::Abandoned => {
-                    if self.active_since.is_none() || job.started_at < self.active_since {
-                        self.active_since = job.started_at;
+                    if self.active_since.is_none() || moved_at < self.active_since {
+                        self.active_since = moved_at;
+                        self.progress = job.progress;
                         self.oldest_active = Some((job.id.clone(), job.state == SampledState::Abandoned));
                     }
                 }
             }
-            self.moved_at = self.moved_at.max(job.started_at);
+            self.moved_at = self.moved_at.max(moved_at);
             if job.stalls >= STALLS_MIN && self.stalling.as_ref().is_none_or(|known| job.added_at < known.added_at) {
                 self.stalling = Some(Stalling { job: job.id.clone(), stalls: job.stalls, added_at: job.added_at });
             }

@@ -27,6 +27,12 @@ pub struct AddTrace {
     /// If a duplicate's payload differs only in [incidental](crate::incidental) fields, their paths.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub incidental_fields: Vec<String>,
+    /// If it differs in others too, the paths of the first fields that differ.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub changed_fields: Vec<String>,
+    /// The runs of the job that this add created, oldest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub runs: Vec<crate::runs::EndedRun>,
     /// Whether a broker has logged the add as part of a flow.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_in_flow: bool,
@@ -114,6 +120,9 @@ pub struct AddOptions {
     pub delay_ms: u64,
     /// The paths of the options that the library does not have.
     pub unknown: Vec<String>,
+    /// The options that the library has, but could not use: `repeat` without a schedule, or a key option without an `id`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unused: Vec<String>,
     /// The options of a duplicate that differ from the existing job's.
     pub discarded: Vec<String>,
 }

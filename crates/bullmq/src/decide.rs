@@ -192,7 +192,10 @@ impl Decider {
                 self.active.remove(job);
                 1
             }
-            EventKind::WaitingChildren { .. } | EventKind::Other => 1,
+            EventKind::WaitingChildren { .. }
+            | EventKind::Stalled { .. }
+            | EventKind::Progress { .. }
+            | EventKind::Other => 1,
         }
     }
 

@@ -23,7 +23,7 @@ fn waiting(job: &str) -> EventKind {
 }
 
 fn finished(job: &str) -> EventKind {
-    EventKind::Finished { job: job.to_owned(), failed: false }
+    EventKind::Finished { job: job.to_owned(), failed: false, error: None }
 }
 
 /// Returns the decision, job ID and count of each add.

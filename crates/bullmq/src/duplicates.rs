@@ -28,6 +28,8 @@ struct Tally {
     debounced: u64,
     first_at: i64,
     last_at: i64,
+    /// Whether the newest duplicate came after the job's last end, or the events have no such end.
+    is_after_end: bool,
 }
 
 /// The duplicates of one job.
@@ -162,12 +164,14 @@ impl History {
         };
         self.has_debounced |= is_debounced;
         let is_current = !self.added.contains_key(&job);
+        let is_after_end = !self.finished_at.contains_key(&job);
         let tallies = self.jobs.entry(job).or_default();
         let tally = match key {
             Some(key) => tallies.keys.entry(key).or_default(),
             None => tallies.as_job_id.get_or_insert_default(),
         };
         if is_current {
+            tally.is_after_end |= is_after_end;
             *(if is_debounced { &mut tally.debounced } else { &mut tally.count }) += 1;
             (tally.first_at, tally.last_at) = (at, tally.last_at.max(at));
         }
@@ -215,7 +219,13 @@ impl History {
         let is_newer = self.newest_at.zip(owner.added_at).is_some_and(|(newest, at)| newest < at && at <= key.read_at);
         key.duplicates = match tally {
             Some(tally) => {
-                Some(Duplicates { count: tally.count, is_minimum: !is_covered, last_at: Some(tally.last_at) })
+                // A worker's clock dates the failure, so only the order of the events is reliable.
+                let last_at = match owner.finished_at.filter(|_| owner.state == JobState::Failed) {
+                    Some(end) if !tally.is_after_end => tally.last_at.min(end.saturating_sub(1)),
+                    Some(end) if self.finished_at.contains_key(&owner.id) => tally.last_at.max(end),
+                    _ => tally.last_at,
+                };
+                Some(Duplicates { count: tally.count, is_minimum: !is_covered, last_at: Some(last_at) })
             }
             None => (is_covered || is_newer).then(Duplicates::default),
         };

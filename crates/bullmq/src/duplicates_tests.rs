@@ -14,7 +14,7 @@ fn added() -> EventKind {
 }
 
 fn finished() -> EventKind {
-    EventKind::Finished { job: "a".to_owned(), failed: false }
+    EventKind::Finished { job: "a".to_owned(), failed: false, error: None }
 }
 
 fn duplicated() -> EventKind {

@@ -169,7 +169,9 @@ impl Run {
 fn weight(entry: &Entry) -> usize {
     let length = |text: &Option<String>| text.as_ref().map_or(0, String::len);
     let texts = match &entry.kind {
-        EventKind::Added { job, name: text } | EventKind::Debounced { job, key: text } => job.len() + length(text),
+        EventKind::Added { job, name: text }
+        | EventKind::Debounced { job, key: text }
+        | EventKind::Finished { job, error: text, .. } => job.len() + length(text),
         EventKind::Deduplicated { job, key, other } => job.len() + length(key) + length(other),
         EventKind::Duplicated { job }
         | EventKind::Removed { job }
@@ -177,7 +179,8 @@ fn weight(entry: &Entry) -> usize {
         | EventKind::Waiting { job }
         | EventKind::WaitingChildren { job }
         | EventKind::Active { job }
-        | EventKind::Finished { job, .. } => job.len(),
+        | EventKind::Stalled { job }
+        | EventKind::Progress { job } => job.len(),
         EventKind::Other => 0,
     };
     ENTRY_BYTES + texts

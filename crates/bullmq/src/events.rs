@@ -6,6 +6,7 @@ use crate::keyspace::Keyspace;
 use crate::ranges::{run_script, run_scripts, safe_count};
 use crate::value::{list, number, size, text};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
+use onceover_backend::runs::short_error;
 use onceover_backend::{BoxFuture, Error, ErrorKind, LARGE_BYTES};
 use redis::{Pipeline, Value};
 use std::time::{Duration, Instant};
@@ -70,7 +71,7 @@ impl Entry {
     }
 }
 
-/// The events that matter for reconstructing adds. `job` is a job ID and `key` a deduplication key.
+/// The events that matter for reconstructing adds and runs. `job` is a job ID and `key` a deduplication key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EventKind {
     Added {
@@ -112,6 +113,14 @@ pub enum EventKind {
     Finished {
         job: String,
         failed: bool,
+        /// The start of a failed job's error.
+        error: Option<String>,
+    },
+    Stalled {
+        job: String,
+    },
+    Progress {
+        job: String,
     },
     Other,
 }
@@ -281,7 +290,13 @@ fn parse_kind(field: impl Fn(&str) -> Option<String>) -> Option<EventKind> {
         "waiting" => EventKind::Waiting { job },
         "waiting-children" => EventKind::WaitingChildren { job },
         "active" => EventKind::Active { job },
-        "completed" | "failed" => EventKind::Finished { job, failed: event == "failed" },
+        "completed" | "failed" => EventKind::Finished {
+            job,
+            failed: event == "failed",
+            error: field("failedReason").as_deref().and_then(short_error),
+        },
+        "stalled" => EventKind::Stalled { job },
+        "progress" => EventKind::Progress { job },
         _ => EventKind::Other,
     })
 }

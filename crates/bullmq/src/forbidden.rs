@@ -4,7 +4,7 @@
 use crate::flavor::marked_base;
 use crate::keyspace::{DEFAULT_PREFIX, parse_dedup_key};
 use onceover_backend::Omission;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 /// Bytes of bases that are remembered. Other applications can have any number of keys that end in `:meta` or `:id`.
 const BYTES_MAX: usize = 8 * 1024 * 1024;
@@ -32,8 +32,8 @@ impl Signs {
 pub struct ForbiddenQueues {
     bases: HashMap<String, Signs>,
     bytes: usize,
-    /// The number of bases that look like queues, and the first of them in alphabetical order.
-    found: Option<(u64, String)>,
+    /// The bases that look like queues.
+    found: BTreeSet<String>,
 }
 
 impl ForbiddenQueues {
@@ -67,15 +67,14 @@ impl ForbiddenQueues {
     }
 
     pub fn omission(&self) -> Option<Omission> {
-        self.found.clone().map(|(queues, example)| Omission::ForbiddenQueues { queues, example })
+        (!self.found.is_empty()).then(|| Omission::ForbiddenQueues { names: self.found.iter().cloned().collect() })
     }
 
     fn add_sign(&mut self, base: &str, add: impl FnOnce(&mut Signs)) {
         let Some(signs) = self.bases.get_mut(base).filter(|signs| !signs.are_enough()) else { return };
         add(signs);
         if signs.are_enough() {
-            let (queues, example) = self.found.take().unwrap_or_else(|| (0, base.to_owned()));
-            self.found = Some((queues + 1, example.min(base.to_owned())));
+            self.found.insert(base.to_owned());
         }
     }
 }

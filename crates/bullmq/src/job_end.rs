@@ -38,8 +38,8 @@ pub async fn read(servers: &Servers, add: &Add) -> Result<Option<JobEnd>, Error>
                     runs = 0;
                     continue;
                 }
-                EventKind::Finished { job, failed: true } if job == id => JobState::Failed,
-                EventKind::Finished { job, failed: false } if job == id => JobState::Completed,
+                EventKind::Finished { job, failed: true, .. } if job == id => JobState::Failed,
+                EventKind::Finished { job, failed: false, .. } if job == id => JobState::Completed,
                 EventKind::Active { job } if job == id => {
                     runs += 1;
                     JobState::Gone

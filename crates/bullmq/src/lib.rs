@@ -67,11 +67,13 @@ mod ranges;
 mod recent_events;
 mod redirect;
 mod rediscovery;
+mod rejection;
 mod release;
 mod renewals;
 mod replay;
 mod replica;
 mod reused_owner;
+mod runs;
 mod scan;
 mod schedule_state;
 mod schedule_successor;
@@ -102,6 +104,7 @@ use crate::mistyped::reporting;
 use crate::servers::Servers;
 use onceover_backend::other_libraries::Libraries;
 use onceover_backend::record::JobEnd;
+use onceover_backend::runs::RunHistory;
 use onceover_backend::{
     Add, AddResult, AddTarget, AddsMode, Backend, BoxFuture, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
     Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobCopy, JobDetail, JobField, JobIdScope, JobLinks,
@@ -216,6 +219,15 @@ impl Backend for BullMq {
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
         reporting(queues::Queues(self.discover(None)))
+    }
+
+    async fn runs(&self, queue: &Queue, now: i64) -> Result<RunHistory, Error> {
+        let keyspace = keyspace::Keyspace::from(&queue.name);
+        runs::read(&self.servers.for_queue(&keyspace).await?, &keyspace, queue, now).await
+    }
+
+    async fn rejection(&self) -> Result<Option<String>, Error> {
+        rejection::read(&self.servers).await
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue, Error> {

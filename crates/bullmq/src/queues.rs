@@ -8,7 +8,7 @@ use crate::keyspace::{DEFAULT_PREFIX, Keyspace};
 use crate::namesakes::NameScan;
 use crate::servers::Servers;
 use crate::value::number;
-use crate::workers::Workers;
+use crate::workers::{CLIENTS_ONCE_MAX, Workers};
 use crate::{counts, other_data, timing};
 use onceover_backend::{Error, ErrorKind, Omission, Page, Pages, Queue, async_trait, resolve_queue};
 use redis::{Pipeline, cmd};
@@ -104,7 +104,7 @@ pub async fn read(conn: &Connection, queues: &[Keyspace]) -> Result<Vec<Queue>, 
     if queues.is_empty() {
         return Ok(Vec::new());
     }
-    let mut readings = counts::read(conn, queues, &Workers::read(conn).await?).await?;
+    let mut readings = counts::read(conn, queues, &Workers::read_up_to(conn, CLIENTS_ONCE_MAX).await?).await?;
     timing::read(conn, readings.iter_mut().collect()).await?;
     Ok(readings.into_iter().map(|reading| reading.queue).collect())
 }

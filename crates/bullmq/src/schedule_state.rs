@@ -5,13 +5,14 @@ use crate::connection::Connection;
 use crate::events::{Entry, EventKind};
 use crate::fields::{self, Record, Selection};
 use crate::keyspace::Keyspace;
-use crate::owners;
 use crate::recent_events::{self, RecentEvents};
 use crate::schedule_successor::Successors;
 use crate::value::{number, scored, text};
 use crate::waiting::WaitingJobs;
+use crate::{owners, runs};
 use onceover_backend::{Error, JobState, Key, Owner, Schedule, ScheduleState, StopCause};
 use redis::{Pipeline, cmd};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// Time between the two reads that confirm that a schedule is not running. Repeatable jobs advance their schedule just before they
@@ -19,6 +20,8 @@ use std::time::Duration;
 const CONFIRMATION_PAUSE: Duration = Duration::from_millis(100);
 /// Colons in a schedule's ID that are tried as the end of its job name.
 const COLONS_MAX: usize = 8;
+/// The finished jobs in each state that are searched for the IDs of a stopped schedule.
+const FINISHED_SAMPLES: usize = 500;
 /// A delayed job's score is its time multiplied by this, plus a counter.
 const DELAYED_SCALE: i64 = 4096;
 
@@ -188,8 +191,29 @@ pub async fn judge(
             None
         };
         chain.schedule.state = successor.unwrap_or(state);
+        if let ScheduleState::Stopped(StopCause::Missing | StopCause::NotContinued(_)) = chain.schedule.state {
+            let taken = taken_ids(conn, keyspace, chain, now).await?;
+            if !taken.is_empty() {
+                chain.schedule.state = ScheduleState::Stopped(StopCause::Taken(taken));
+            }
+        }
     }
     Ok(())
+}
+
+/// Returns the recently finished jobs whose time has not come. Adding the schedule again would reach their IDs, and stop there.
+async fn taken_ids(conn: &Connection, keyspace: &Keyspace, chain: &Chain, now: i64) -> Result<Vec<String>, Error> {
+    let mut ids = BTreeSet::new();
+    for set in ["completed", "failed"] {
+        ids.extend(
+            runs::newest(conn, &keyspace.key(set), FINISHED_SAMPLES, i64::MIN).await?.into_iter().map(|(_, id)| id),
+        );
+    }
+    let is_own = |start: &str| chain.ids.iter().any(|own| own.rsplit_once(':').is_some_and(|(own, _)| own == start));
+    ids.retain(|id| {
+        id.rsplit_once(':').is_some_and(|(start, at)| is_own(start) && at.parse::<i64>().is_ok_and(|at| at > now))
+    });
+    Ok(ids.into_iter().collect())
 }
 
 /// Returns whether the retention options of later jobs can have removed a job that ran at this time. Otherwise its own options did, so

@@ -41,7 +41,7 @@ impl<'a> Tracer<'a> {
                 EventKind::Delayed { job, .. } => (job, JobState::Delayed),
                 EventKind::WaitingChildren { job } => (job, JobState::WaitingChildren),
                 EventKind::Active { job } => (job, JobState::Active),
-                EventKind::Finished { job, failed } => {
+                EventKind::Finished { job, failed, .. } => {
                     (job, if *failed { JobState::Failed } else { JobState::Completed })
                 }
                 EventKind::Removed { job } => (job, JobState::Gone),

@@ -14,6 +14,8 @@ use std::collections::HashMap;
 
 /// Maximum number of clients for which `CLIENT LIST` is sent, which then takes about 1ms.
 const CLIENTS_MAX: usize = 500;
+/// The same for a read that is not repeated.
+pub const CLIENTS_ONCE_MAX: usize = 2_500;
 /// Bytes that `CLIENT LIST` returns per client, roughly.
 const CLIENT_BYTES: usize = 400;
 /// A Python worker names both of its connections.
@@ -50,11 +52,15 @@ impl Named {
 
 impl Workers {
     pub async fn read(conn: &Connection) -> Result<Workers, Error> {
+        Workers::read_up_to(conn, CLIENTS_MAX).await
+    }
+
+    pub async fn read_up_to(conn: &Connection, clients_max: usize) -> Result<Workers, Error> {
         // Workers connect to the primary.
         if conn.cache().role != Role::Primary {
             return Ok(Workers(None));
         }
-        let clients_max = CLIENTS_MAX.min(conn.headroom().await?.budget() / CLIENT_BYTES);
+        let clients_max = clients_max.min(conn.headroom().await?.budget() / CLIENT_BYTES);
         let info = optional(conn, "INFO", "clients").await?.unwrap_or_default();
         let clients = info.lines().find_map(|line| line.strip_prefix("connected_clients:")?.trim().parse().ok());
         if clients.is_none_or(|clients: usize| clients > clients_max) {

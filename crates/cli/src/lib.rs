@@ -76,12 +76,16 @@ async fn execute(request: Request) -> Result<u8, Error> {
 
 /// Connects to a server and prints its warnings. `hint` is added to the error if the server is unreachable.
 async fn open(address: &ServerUrl, hint: Option<&str>) -> Result<AllQueues, Error> {
-    let backend = AllQueues::open(address).await.map_err(|error| match (error.kind, hint) {
-        (ErrorKind::Unreachable, Some(hint)) => Error::new(error.kind, format!("{error} {hint}")),
-        _ => error,
-    })?;
+    let backend = open_quietly(address, hint).await?;
     backend.warnings().iter().for_each(|warning| terminal::warn(warning));
     Ok(backend)
+}
+
+async fn open_quietly(address: &ServerUrl, hint: Option<&str>) -> Result<AllQueues, Error> {
+    AllQueues::open(address).await.map_err(|error| match (error.kind, hint) {
+        (ErrorKind::Unreachable, Some(hint)) => Error::new(error.kind, format!("{error} {hint}")),
+        _ => error,
+    })
 }
 
 async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, Error> {
@@ -121,7 +125,8 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
         Operation::Change(mut options) => change::change(&select(&mut options.queue).await?, &address, &options).await,
         Operation::Replay(mut options) => add::replay(&select(&mut options.queue).await?, options).await,
         Operation::Check(options) => {
-            check::command::run(&connect().await?.searching_all_prefixes(), &address, &options).await
+            let server = if options.is_quiet { open_quietly(&address, address_hint).await? } else { connect().await? };
+            check::command::run(&server.searching_all_prefixes(), &address, &options).await
         }
         Operation::Queues(options) if options.check => {
             queues::list(&connect().await?.searching_all_prefixes(), &address, &options).await

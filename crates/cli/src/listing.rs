@@ -14,7 +14,7 @@ pub struct Listing<'a, T> {
     queue: Option<&'a str>,
     pages: Box<dyn Pages<T>>,
     /// What a row is called, such as `job`.
-    noun: &'static str,
+    pub noun: &'static str,
     has_rows: bool,
     /// Omissions that the caller caused, such as its own time limit.
     own_omissions: Vec<Omission>,
@@ -106,7 +106,7 @@ impl<'a, T> Listing<'a, T> {
         self.own_omissions.push(omission);
     }
 
-    fn omissions(&self) -> Vec<Omission> {
+    pub fn omissions(&self) -> Vec<Omission> {
         let undecided = undecided_note(self.undecided, self.noun).map(Omission::Unrecorded);
         [self.own_omissions.clone(), self.pages.omissions(), Vec::from_iter(undecided)].concat()
     }

@@ -6,6 +6,7 @@ use crate::onceover::adds::AddPages;
 use crate::onceover::rules::RuleClient;
 use crate::parent_ids::WithParentIds;
 use crate::{Client, DEPENDENCIES_MAX, Push, ServerKind, bunqueue, change, onceover, parse, single_page};
+use onceover_backend::runs::RunHistory;
 use onceover_backend::{
     Add, AddKey, AddResult, AddSource, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
     Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobCopy, JobDetail, JobField, JobIdScope, JobLinks,
@@ -204,6 +205,14 @@ impl Backend for BrokerBackend {
 
     fn watch_queues(&self) -> Box<dyn Pages<QueueUpdate>> {
         self.client.watch_queues()
+    }
+
+    async fn runs(&self, queue: &Queue, now: i64) -> Result<RunHistory, Error> {
+        crate::runs::read(&self.client, self, queue, now).await
+    }
+
+    async fn rejection(&self) -> Result<Option<String>, Error> {
+        crate::runs::rejection(&self.client).await
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue, Error> {

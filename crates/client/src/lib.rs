@@ -33,6 +33,7 @@ mod queue;
 mod rate_limit;
 mod replay;
 mod response;
+mod runs;
 mod subscription;
 mod timing;
 mod transport;

@@ -142,6 +142,7 @@ pub(crate) fn schedule(schedule: &Value) -> Option<Schedule> {
         queue: queue(schedule["queue"].as_str()?),
         id: string(&schedule["name"])?,
         name: string(&schedule["jobName"]),
+        data_hash: schedule.get("data").map(onceover_backend::hash_of),
         pattern: string(&schedule["schedule"]),
         time_zone: string(&schedule["timezone"]),
         every_ms: schedule["repeatEvery"].as_u64(),

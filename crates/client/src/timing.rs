@@ -3,7 +3,7 @@
 use crate::job_list::request;
 use crate::{Client, parse};
 use onceover_backend::{COMPLETED_SAMPLES, sort_in_broker_order};
-use onceover_backend::{Error, ErrorKind, JobState, Queue, SampledJob, SampledState, Timing};
+use onceover_backend::{Error, ErrorKind, JobState, Progress, Queue, SampledJob, SampledState, Timing};
 use serde_json::{Value, json};
 
 impl Client {
@@ -93,6 +93,7 @@ fn sampled_job(job: &Value) -> Option<SampledJob> {
         stalls: job["stallCount"].as_u64().unwrap_or(0),
         priority: job["priority"].as_i64().unwrap_or(0),
         is_lifo: job["lifo"] == true,
+        progress: if job["progress"].as_f64() > Some(0.0) { Progress::Untimed } else { Progress::None },
     })
 }
 

@@ -61,9 +61,14 @@ impl Activity {
         self.is_unchanged((!is_parent).then_some(&held.queue.name), held.read_at)
     }
 
-    /// Returns whether a change has been noticed since a time, or would not have been.
-    pub fn has_changed_since(&self, since: Instant) -> bool {
-        self.news_at.max(self.any_changed_at).max(self.invalidated_at) > Some(since) || !self.polled.is_empty()
+    /// Returns whether a change to a queue has been noticed since a time.
+    pub fn has_changed_since(&self, queue: &QueueName, since: Instant) -> bool {
+        self.changed_at.get(queue).copied().max(self.invalidated_at) > Some(since)
+    }
+
+    /// Returns whether the queue's changes are not reported.
+    pub fn is_polled(&self, queue: &QueueName) -> bool {
+        self.polled.contains(queue)
     }
 
     /// Returns whether the server reports the changes to every queue.

@@ -2,23 +2,22 @@
 
 use crate::cache::Cache;
 use crate::connection::Connection;
-use crate::findings::LastSearch;
+use crate::findings::{Findings, QueueState, Searches};
 use crate::omissions::Source;
 use crate::poller::is_disconnected;
-use onceover_backend::{Backend, Error, Instant, Queue, QueueName, Schedule, ScheduleState};
+use onceover_actions::patterns::{self, FAR_FUTURE_MS, Streak};
+use onceover_backend::{Backend, Error, Instant, Key, Queue, QueueName, Schedule, ScheduleState};
 use onceover_broker::common::clock::wall_now;
 use onceover_explain::api::result::Outcome;
 use onceover_explain::api::view::{
     ActionResult, Alert, AlertCause, AlertKind, AlertSummary, AlertsView, UndetectedAlert,
 };
-use onceover_explain::rows::alert_codes::stuck_code;
-use onceover_explain::text::queue::stop_cause;
 use onceover_explain::text::words::count;
-use onceover_monitoring::alerts::monitor::{AffectedKeys, Check, QueueMetrics};
+use onceover_monitoring::alerts::monitor::Check;
 use onceover_monitoring::alerts::remote::RemoteTrackers;
 use onceover_monitoring::alerts::tracker::SharedTracker;
 use onceover_monitoring::alerts::{AlertCauseExt, AlertKindExt, MuteTarget};
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::time::Duration;
 use strum::VariantArray;
 
@@ -30,7 +29,7 @@ pub struct ConnectionAlerts {
     /// The server's time at the connection's first check, and at its last one after a poll.
     pub first_check_at: Option<i64>,
     last_poll_at: Option<i64>,
-    pub last_search: Option<LastSearch>,
+    pub searches: Searches,
     /// When each queue's schedules were read, and the stopped ones among them.
     schedules: HashMap<QueueName, (Instant, Vec<(String, ScheduleState)>)>,
 }
@@ -143,7 +142,10 @@ impl Connection {
             if !is_fresh || cache.has_failed() {
                 return;
             }
-            (cache.alerts.tracker.clone(), check(&cache))
+            (
+                cache.alerts.tracker.clone(),
+                check(&cache, &cache.alerts.searches.findings, |id, queue| cache.is_searched(id, queue)),
+            )
         };
         let is_visible = tracker.lock().observe(check).is_visible;
         self.cache().revision += u64::from(is_visible);
@@ -158,6 +160,28 @@ impl Connection {
         };
         let note = format!("Alerts for {} are checked while this connection is open.", self.backend.title());
         AlertsView { undetected, note: Some(note), ..tracker.lock().view(revision, now) }
+    }
+
+    /// Polls until nothing is left to read, unless a window is polling already.
+    pub async fn catch_up(&self, time_max: Duration) {
+        let started = Instant::now();
+        // The poll reports a lost connection.
+        let _ = self.refresh_rejection().await;
+        while let Some(again_ms) = self.try_poll().await {
+            let is_busy = again_ms == crate::poller::BUSY_MS || !self.cache().alerts.searches.findings.has_all_queues;
+            if !is_busy || started.elapsed() >= time_max || self.cache().has_failed() {
+                break;
+            }
+            onceover_backend::sleep(Duration::from_millis(again_ms.into())).await;
+        }
+    }
+
+    /// Returns the findings as gauges for Prometheus.
+    pub fn metrics(&self) -> String {
+        self.refresh_alerts();
+        let (tracker, now) = self.tracker();
+        let has_whole_lists = self.cache().has_whole_lists();
+        tracker.lock().metrics(has_whole_lists, now)
     }
 
     pub fn mute_queue(&self, target: MuteTarget, muted: bool, for_ms: Option<u64>) -> Outcome {
@@ -199,39 +223,49 @@ impl Cache {
     }
 }
 
-pub fn check(cache: &Cache) -> Check {
-    let mut keys: HashMap<&QueueName, BTreeMap<AlertKind, AffectedKeys>> = HashMap::new();
-    for key in cache.stuck_keys() {
-        if let Some(kind) = stuck_code(key).and_then(AlertKind::of_key) {
-            keys.entry(&key.queue).or_default().entry(kind).or_default().add_stuck(key);
-        }
+/// `is_unchanged` returns whether the last search of the queue with an ID is still current.
+pub fn check(cache: &Cache, findings: &Findings, is_unchanged: impl Fn(&str, &Queue) -> bool) -> Check {
+    let now = cache.now();
+    let mut notable = cache.flagged_keys(patterns::is_notable);
+    if let Some(index) = &cache.index {
+        let far = index.expiring_after(now + FAR_FUTURE_MS).filter_map(|id| cache.keys.by_id(id)?.whole());
+        notable.extend(far.filter(|key| !key.is_stuck() && key.doubt().is_none()));
     }
-    for (queue, (_, troubled)) in &cache.alerts.schedules {
-        for (id, state) in troubled {
-            let ScheduleState::Stopped(cause) = state else { continue };
-            let schedules = keys.entry(queue).or_default().entry(AlertKind::StoppedSchedules).or_default();
-            schedules.add(id, None);
-            schedules.cause.get_or_insert_with(|| stop_cause(cause));
-        }
+    let mut keys: HashMap<&QueueName, Vec<&Key>> = HashMap::new();
+    for key in notable {
+        keys.entry(&key.queue).or_default().push(key);
     }
-    for ((queue, key, _), since) in cache.postponed_keys() {
-        keys.entry(queue).or_default().entry(AlertKind::PostponedJobs).or_default().add(key, Some(since));
+    let mut streaks: HashMap<&QueueName, Vec<Streak>> = HashMap::new();
+    for ((queue, ..), streak) in cache.postponed_keys() {
+        streaks.entry(queue).or_default().push(streak);
     }
-    let last_search = cache.alerts.last_search.as_ref();
-    let metrics = |queue: &Queue| QueueMetrics {
-        keys: keys.remove(&queue.name).unwrap_or_default(),
-        findings: last_search.map(|last| last.findings.of(&cache.names.ids.queue(&queue.name))).unwrap_or_default(),
-        ..QueueMetrics::of(cache.names.ids.queue(&queue.name).into_owned(), queue, cache.now())
-    };
+    let served = patterns::served_queues(cache.queues.values());
+    let mut queues = Vec::new();
+    for queue in cache.queues.values() {
+        let id = cache.names.ids.queue(&queue.name).into_owned();
+        let state = QueueState {
+            is_unchanged: is_unchanged(&id, queue),
+            id,
+            queue: &Queue { troubled_schedules: cache.alerts.troubled_schedules(&queue.name), ..queue.clone() },
+            keys: &keys.remove(&queue.name).unwrap_or_default(),
+            streaks: &streaks.remove(&queue.name).unwrap_or_default(),
+        };
+        queues.push(findings.judge(state, &served, now));
+    }
     Check {
-        now: cache.now(),
-        queues: cache.queues.values().map(metrics).collect(),
+        now,
+        queues,
+        server: cache.alerts.searches.rejection.as_deref().map(patterns::rejected_adds),
         lacks_queues: !cache.alerts.has_all_queues,
         // This entry appears when the first key scan ends.
         lacks_keys: !cache.omissions.contains_key(&Source::Keys),
-        lacks_findings: last_search.is_none(),
-        counts_from_zero: false,
+        lacks_findings: !findings.has_all_queues,
+        is_starting: false,
     }
+}
+
+fn lacks_events(queue: &Queue) -> bool {
+    queue.name.prefix.is_none() || queue.written_by.as_deref() == Some(onceover_backend::System::Bull.name())
 }
 
 fn limitation(cache: &Cache, cause: AlertCause) -> Option<&'static str> {
@@ -239,14 +273,15 @@ fn limitation(cache: &Cache, cause: AlertCause) -> Option<&'static str> {
         AlertCause::LongWait if cache.queues.values().any(|queue| queue.timing.is_incomplete) => {
             Some("Not detected for queues whose jobs could not be read.")
         }
-        AlertCause::FailuresRise => Some("Detected only while the number of retained failed jobs is growing."),
+        AlertCause::FailuresRise | AlertCause::NoCompletions if cache.queues.values().any(lacks_events) => {
+            Some("On Bull and bunqueue, jobs that are removed as they fail leave no record.")
+        }
         AlertCause::NoWorker
             if cache.queues.values().any(|queue| queue.workers.is_none() && !queue.has_no_registered_worker) =>
         {
             Some("Not detected for queues whose workers this server does not report.")
         }
-        AlertCause::PostponedJobs => Some("Detected only in the local broker's bunqueue queues."),
-        AlertCause::StuckKeys | AlertCause::NoWorker | AlertCause::LongWait => None,
+        _ => None,
     }
 }
 
@@ -268,12 +303,11 @@ fn undetected(cache: &Cache) -> Vec<UndetectedAlert> {
             entry(AlertKind::StoppedSchedules.label(), reason)
         }),
         doubtful_keys(cache),
-        cache.alerts.last_search.as_ref().and_then(|last| last.findings.undetected()),
+        cache.alerts.searches.findings.undetected(),
         cache.missing_queues_note().map(|note| entry("Unlisted queues", note)),
-        Some(entry("Lost changes and unknown options", "Detected only on an Onceover broker.".to_owned())),
         Some(entry(
-            "Disconnected workers, repeated stalls and shared keys",
-            "Detected only in the local broker's bunqueue queues.".to_owned(),
+            "Lost changes, ignored options and disconnected workers",
+            "Detected only on an Onceover broker.".to_owned(),
         )),
     ];
     causes.chain(others).flatten().collect()

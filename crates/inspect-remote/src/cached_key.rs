@@ -84,7 +84,7 @@ impl CachedKey {
 impl KeyValue {
     /// Packs a healthy key if that loses nothing.
     pub fn compact(key: Key) -> KeyValue {
-        let is_healthy = !key.is_stuck() && key.doubt().is_none();
+        let is_healthy = !onceover_actions::patterns::is_notable(&key);
         match PackedKey::new(&key) {
             Some(packed) if is_healthy && packed.unpack(&key.queue) == key => KeyValue::Packed(packed),
             _ => KeyValue::Whole(Box::new(key)),

@@ -325,7 +325,8 @@ impl Connection {
             counts: NavCounts {
                 adds: cache.adds,
                 logged: cache.log.len() as u64,
-                keys: cache.keys.len() as u64,
+                keys: cache.keys.values().filter(|held| !held.whole().is_some_and(Key::is_unused_failed_id)).count()
+                    as u64,
                 jobs,
                 queues: cache.queues.len() as u64,
                 attention: view.stuck.as_ref().map_or(0, |stuck| stuck.keys),

@@ -114,6 +114,25 @@ impl Connections {
         })
     }
 
+    #[must_use]
+    pub fn has_home(&self) -> bool {
+        self.shared.home.is_some()
+    }
+
+    /// Returns this window's connection to the home server.
+    ///
+    /// # Errors
+    /// The server does not respond, or there is none.
+    pub async fn responding_home(&self) -> Result<Arc<Connection>, ApiError> {
+        let address = self.shared.home.as_ref().map(ServerUrl::to_string).unwrap_or_default();
+        if self.get(&address).is_err() {
+            self.open_home().await?;
+        }
+        let connection = self.current(&address).await?;
+        onceover_backend::Backend::now(&connection.backend).await?;
+        Ok(connection)
+    }
+
     /// Returns a separate set for the read-only link, with the same home server if there is one.
     #[must_use]
     pub fn for_read_only_link(&self) -> Connections {

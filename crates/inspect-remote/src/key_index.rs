@@ -19,6 +19,8 @@ pub struct KeyIndex {
     flagged: BTreeSet<u64>,
     /// The keys whose owners wait for other jobs.
     parents: BTreeSet<u64>,
+    /// See [`Key::is_unused_failed_id`]. Only the Job IDs tab counts them.
+    unused_ids: BTreeSet<u64>,
     job_ids: u64,
     without_ttl: u64,
 }
@@ -31,6 +33,7 @@ impl KeyIndex {
             self.flagged.extend((key.is_stuck() || listed_doubt(key).is_some() || owner.abandoned).then_some(id));
             self.parents.extend((owner.state == JobState::WaitingChildren).then_some(id));
         }
+        self.unused_ids.extend(key.is_unused_failed_id().then_some(id));
         self.job_ids += u64::from(key.kind == KeyKind::JobId);
         self.without_ttl += u64::from(key.ttl_ms.is_none());
     }
@@ -41,6 +44,7 @@ impl KeyIndex {
         key.owner.iter().for_each(|owner| _ = self.by_owner.remove(&(job_hash(&key.queue, &owner.id), id)));
         self.flagged.remove(&id);
         self.parents.remove(&id);
+        self.unused_ids.remove(&id);
         self.job_ids -= u64::from(key.kind == KeyKind::JobId);
         self.without_ttl -= u64::from(key.ttl_ms.is_none());
     }
@@ -62,6 +66,11 @@ impl KeyIndex {
         self.by_expiry.range(..(time, 0)).map(|(_, id)| *id)
     }
 
+    /// Leaves out the keys that never expire.
+    pub fn expiring_after(&self, time: i64) -> impl Iterator<Item = u64> {
+        self.by_expiry.range((time, 0)..(i64::MAX, 0)).map(|(_, id)| *id)
+    }
+
     pub fn next_expiry(&self) -> Option<i64> {
         self.by_expiry.first().map(|(at, _)| *at).filter(|at| *at != i64::MAX)
     }
@@ -69,11 +78,11 @@ impl KeyIndex {
     /// `warned` has the keys with alerts that the index does not know.
     pub fn counts(&self, stuck: u64, warned: &BTreeSet<u64>, now: i64) -> KeyCounts {
         KeyCounts {
-            all: self.by_expiry.len() as u64,
-            attention: (self.flagged.len() + warned.difference(&self.flagged).count()) as u64,
+            all: (self.by_expiry.len() - self.unused_ids.len()) as u64,
+            attention: self.flagged.union(warned).filter(|id| !self.unused_ids.contains(id)).count() as u64,
             stuck,
             expiring: self.expiring_before(now.saturating_add(EXPIRING.0)).count() as u64,
-            no_ttl: self.without_ttl,
+            no_ttl: self.without_ttl - self.unused_ids.len() as u64,
             hot: 0,
             job_ids: self.job_ids,
         }
@@ -94,7 +103,7 @@ impl KeyIndex {
         let rest = self
             .by_expiry
             .range((start, Bound::Unbounded))
-            .filter(|(_, id)| !self.flagged.contains(id) && !warned.contains(id));
+            .filter(|(_, id)| !self.flagged.contains(id) && !warned.contains(id) && !self.unused_ids.contains(id));
         let ids = self.flagged.union(warned).chain(rest.take(query.page.limit + 1).map(|(_, id)| id));
         Some(ids.copied().collect())
     }

@@ -1,6 +1,7 @@
 //! The warnings about the keys of a local Redis database. Each needs a duplicate, so only the keys with statistics are checked.
 
 use crate::cache::{Cache, KeyName, Stats, with_current_ttl};
+use onceover_actions::patterns::Streak;
 use onceover_backend::{JobState, Key, QueueStatus};
 use onceover_engine::time::Millis;
 use onceover_explain::rows::alert_codes::AlertCodes;
@@ -39,12 +40,14 @@ impl Cache {
         self.stats.iter().filter_map(warned).collect()
     }
 
-    /// Returns each key whose job is still being replaced, and since when it has been replaced too often.
-    pub fn postponed_keys(&self) -> impl Iterator<Item = (&KeyName, i64)> {
+    /// Returns each key whose job is still being replaced.
+    pub fn postponed_keys(&self) -> impl Iterator<Item = (&KeyName, Streak)> {
         self.stats.iter().filter_map(|(name, stats)| {
             let since = stats.postponed_since.filter(|_| self.now() - stats.last_at <= POSTPONED_WITHIN.0)?;
             let key = self.keys.get(name)?.key();
-            self.warning_facts(&key, *stats).is_unstarted.then_some((name, since))
+            self.warning_facts(&key, *stats)
+                .is_unstarted
+                .then(|| (name, Streak::counted(&key.key, stats.replaced, since, stats.last_at)))
         })
     }
 }

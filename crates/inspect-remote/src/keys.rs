@@ -73,10 +73,10 @@ fn cached_page(cache: &Cache, parsed: &ParsedQuery) -> (KeysPage, Vec<KeyName>) 
         Some(ids) => cache.filtered(parsed, ids.iter().filter_map(|id| cache.keys.by_id(*id))),
         None => cache.filtered(parsed, cache.keys.values()),
     };
-    let total = if candidates.is_some() { cache.keys.len() } else { rows.len() } as u64;
+    let counts = cache.counts();
+    let total = if candidates.is_some() { counts.all } else { rows.len() as u64 };
     let (rows, next) = parsed.page.select(rows);
     let names: Vec<KeyName> = cache.names_of(rows.into_iter().map(|(_, id)| id)).collect();
-    let counts = cache.counts();
     let page = KeysPage {
         revision: cache.revision,
         now: cache.now(),
@@ -239,6 +239,10 @@ impl Cache {
         let (now, mut rows, mut undecided) = (self.now(), Vec::new(), 0);
         for held in keys {
             let key = held.key();
+            // A healthy program can leave thousands of these, so they are listed only on request.
+            if key.is_unused_failed_id() && chip != KeysChip::JobIds && parsed.filter.is_empty() {
+                continue;
+            }
             let facts = self.key_facts(held, &key, now);
             match if facts.is_in(chip) { parsed.filter.decide(&facts) } else { Some(false) } {
                 Some(true) => rows.push((facts.rank_borrowing(parsed, held.text(), &held.queue.id), held.id)),
@@ -259,6 +263,10 @@ impl Cache {
             let facts = self.key_facts(held, &key, now);
             counts.stuck += u64::from(facts.is_in(KeysChip::Stuck));
             counts.job_ids += u64::from(facts.is_in(KeysChip::JobIds));
+            if key.is_unused_failed_id() {
+                counts.all -= 1;
+                continue;
+            }
             counts.expiring += u64::from(facts.is_in(KeysChip::Expiring));
             counts.no_ttl += u64::from(facts.is_in(KeysChip::NoTtl));
         }

@@ -326,8 +326,8 @@ impl Connection {
 
     /// Returns the facts for an alert check.
     #[must_use]
-    pub fn alert_check(&self) -> Check {
-        alerts::check(&self.cache())
+    pub fn alert_check(&self, findings: &crate::findings::Findings, is_unchanged: bool) -> Check {
+        alerts::check(&self.cache(), findings, |_, _| is_unchanged)
     }
 
     /// Adds the most recently finished jobs to the hotspots.

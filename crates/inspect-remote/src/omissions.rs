@@ -2,7 +2,7 @@
 
 use crate::cache::Cache;
 use crate::key_limits::Tally;
-use onceover_backend::{Error, Omission};
+use onceover_backend::{Error, JobState, Omission};
 use onceover_explain::api::view::{ConnectionList, IncompleteList};
 use onceover_explain::text::content::incomplete_note;
 
@@ -30,7 +30,9 @@ impl Source {
 
 impl Cache {
     /// Replaces what is known to be missing from a list.
-    pub fn record_omissions(&mut self, source: Source, omissions: Vec<Omission>) {
+    pub fn record_omissions(&mut self, source: Source, mut omissions: Vec<Omission>) {
+        // The IDs that have blocked an add are found through the adds, however many jobs have failed.
+        omissions.retain(|omission| !matches!(omission, Omission::JobIdLimit { state: JobState::Failed, .. }));
         let known = self.omissions.entry(source).or_default();
         if *known != omissions {
             *known = omissions;
@@ -47,6 +49,15 @@ impl Cache {
     /// Returns whether a scan has ended, and nothing has been left out.
     pub fn has_all_keys(&self) -> bool {
         self.omissions.get(&Source::Keys).is_some_and(Vec::is_empty) && self.limits.excess == Tally::default()
+    }
+
+    /// Returns whether every queue and key that the user may read has been read.
+    pub fn has_whole_lists(&self) -> bool {
+        let mut omissions =
+            [Source::Keys, Source::Queues].into_iter().filter_map(|source| self.omissions.get(&source)).flatten();
+        !self.has_failed()
+            && self.limits.excess.stuck == 0
+            && omissions.all(|omission| matches!(omission, Omission::ForbiddenQueues { .. }))
     }
 
     /// Warns that selecting all matching keys may not select all of those on the server.

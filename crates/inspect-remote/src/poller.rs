@@ -26,7 +26,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(3);
 /// Pages of past adds that are read during the key scan. The first pages have the large queues.
 const EARLY_PAGES: u32 = 4;
 /// Poll intervals, in ms: with more to read, with nothing to read, and after an error that only the user can fix.
-const BUSY_MS: u32 = 20;
+pub const BUSY_MS: u32 = 20;
 const IDLE_MS: u32 = 1_000;
 const BLOCKED_MS: u32 = 5_000;
 
@@ -165,7 +165,7 @@ impl Poller {
             }
         }
         if !self.is_busy() && self.has_all_queues && connection.refresh_findings().await? {
-            connection.refresh_alerts();
+            connection.check_alerts(true);
         }
         Ok(())
     }

@@ -165,9 +165,7 @@ impl RowSource for Connection {
             Applied::Queue(queue) => return refresh_queue(self, queue).await,
             Applied::Jobs(jobs) => {
                 record_removed(self, jobs.iter());
-                if let Some(last) = &mut self.cache().alerts.last_search {
-                    last.end_pause();
-                }
+                self.cache().alerts.searches.paused_until = None;
                 self.searches.lock().clear();
                 return;
             }

@@ -22,7 +22,11 @@
   ];
 
   const now = $derived(timeSince(alert.startedAt));
-  const elapsed = $derived(now - alert.startedAt < 1_000 ? 'just now' : `${age(now - alert.startedAt)} ago`);
+
+  function ago(at: number): string {
+    const ms = timeSince(at) - at;
+    return ms < 1_000 ? 'just now' : `${age(ms)} ago`;
+  }
 </script>
 
 <li data-testid="alerts.active" data-kind={alert.kind} data-cause={alert.cause ?? alert.kind} data-queue={alert.queue}>
@@ -40,53 +44,59 @@
         title={dayAndTime(alert.startedAt, now, settings.times === 'utc')}
       >
         {alert.startKnown ? 'Started' : 'First seen'}
-        {elapsed}
+        {ago(alert.startedAt)}
       </time>
     </div>
     <p class="t2"><Sentence text={alert.text} /></p>
-    <div class="hstack actions">
-      <button class="btn small" type="button" data-testid="alerts.fix" onclick={() => void openFix(alert)}>
-        {fixLabel(alert)}
-      </button>
-      {#if !live.readOnly}
-        <DropdownMenu.Root>
-          <DropdownMenu.Trigger class="btn small ghost push" data-testid="alerts.mute">
-            <Icon name="mute" size={16} />Mute queue
-          </DropdownMenu.Trigger>
-          <DropdownMenu.Portal>
-            <DropdownMenu.Content class="popup menu" align="end" sideOffset={4} collisionPadding={8} loop>
-              <DropdownMenu.Group>
-                <DropdownMenu.GroupHeading class="menu-note">Mute this queue</DropdownMenu.GroupHeading>
-                {#each DURATIONS as { id, label, forMs } (id)}
-                  <DropdownMenu.Item
-                    class="menu-item"
-                    data-testid="alerts.mute.{id}"
-                    onSelect={() => void setMuted({ type: 'muteQueue', queue: alert.queue, muted: true, forMs })}
-                    >{label}</DropdownMenu.Item
-                  >
-                {/each}
-              </DropdownMenu.Group>
-              <DropdownMenu.Separator class="menu-line" />
-              <DropdownMenu.Item
-                class="menu-item"
-                data-testid="alerts.mute.kind"
-                onSelect={() => void setMuted({ type: 'muteQueue', queue: alert.queue, kind: alert.kind, muted: true })}
-                >Mute only this kind of alert on this queue</DropdownMenu.Item
-              >
-              {#if alert.cause}
-                {@const cause = alert.cause}
+    {#if alert.queue}
+      <div class="hstack actions">
+        <button class="btn small" type="button" data-testid="alerts.fix" onclick={() => void openFix(alert)}>
+          {fixLabel(alert)}
+        </button>
+        {#if alert.lastAt !== null && alert.lastAt > alert.startedAt}
+          <span class="sub num">Last affected {ago(alert.lastAt)}</span>
+        {/if}
+        {#if !live.readOnly}
+          <DropdownMenu.Root>
+            <DropdownMenu.Trigger class="btn small ghost push" data-testid="alerts.mute">
+              <Icon name="mute" size={16} />Mute queue
+            </DropdownMenu.Trigger>
+            <DropdownMenu.Portal>
+              <DropdownMenu.Content class="popup menu" align="end" sideOffset={4} collisionPadding={8} loop>
+                <DropdownMenu.Group>
+                  <DropdownMenu.GroupHeading class="menu-note">Mute this queue</DropdownMenu.GroupHeading>
+                  {#each DURATIONS as { id, label, forMs } (id)}
+                    <DropdownMenu.Item
+                      class="menu-item"
+                      data-testid="alerts.mute.{id}"
+                      onSelect={() => void setMuted({ type: 'muteQueue', queue: alert.queue, muted: true, forMs })}
+                      >{label}</DropdownMenu.Item
+                    >
+                  {/each}
+                </DropdownMenu.Group>
+                <DropdownMenu.Separator class="menu-line" />
                 <DropdownMenu.Item
                   class="menu-item"
-                  data-testid="alerts.mute.type"
-                  onSelect={() => void setMuted({ type: 'muteAlarm', cause, muted: true })}
-                  >Mute similar alerts on all queues</DropdownMenu.Item
+                  data-testid="alerts.mute.kind"
+                  onSelect={() =>
+                    void setMuted({ type: 'muteQueue', queue: alert.queue, kind: alert.kind, muted: true })}
+                  >Mute only this kind of alert on this queue</DropdownMenu.Item
                 >
-              {/if}
-            </DropdownMenu.Content>
-          </DropdownMenu.Portal>
-        </DropdownMenu.Root>
-      {/if}
-    </div>
+                {#if alert.cause}
+                  {@const cause = alert.cause}
+                  <DropdownMenu.Item
+                    class="menu-item"
+                    data-testid="alerts.mute.type"
+                    onSelect={() => void setMuted({ type: 'muteAlarm', cause, muted: true })}
+                    >Mute similar alerts on all queues</DropdownMenu.Item
+                  >
+                {/if}
+              </DropdownMenu.Content>
+            </DropdownMenu.Portal>
+          </DropdownMenu.Root>
+        {/if}
+      </div>
+    {/if}
   </div>
 </li>
 

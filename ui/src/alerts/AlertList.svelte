@@ -6,6 +6,7 @@
   import type { MutedQueue } from '../bindings/MutedQueue';
   import Banner from '../components/Banner.svelte';
   import Icon from '../components/Icon.svelte';
+  import Sentence from '../components/Sentence.svelte';
   import { dayAndTime } from '../lib/calendar';
   import { second } from '../lib/clock.svelte';
   import { Detail } from '../lib/detail.svelte';
@@ -30,6 +31,8 @@
   const view = $derived(alerts.value);
   const utc = $derived(settings.times === 'utc');
   const active = $derived(view?.active.filter((alert) => !alert.muted) ?? []);
+  const current = $derived(active.filter((alert) => !alert.dormant));
+  const dormant = $derived(active.filter((alert) => alert.dormant));
   const activeCount = $derived(live.overview?.alerts.count);
 
   // The revision changes with every add, so it is checked only once a second, or when the number of alerts changes.
@@ -39,17 +42,18 @@
   });
 
   async function refresh(): Promise<void> {
-    const current = { revision: live.overview?.revision, count: activeCount };
-    const isCurrent = loaded?.revision === current.revision && loaded?.count === current.count && !alerts.error;
+    const latest = { revision: live.overview?.revision, count: activeCount };
+    const isCurrent =
+      loaded?.revision === latest.revision && loaded?.count === latest.count && !alerts.error && !view?.checking;
     if (loading || (loaded && (isCurrent || document.hidden))) return;
-    [loaded, loading] = [current, true];
+    [loaded, loading] = [latest, true];
     await alerts.load(() => ask({ type: 'alerts' }), false);
     loading = false;
   }
 
   /** One kind of finding can have several rows in a queue. */
-  function rowKey({ kind, queue }: ActiveAlert, index: number): string {
-    const earlier = active.slice(0, index).filter((alert) => alert.kind === kind && alert.queue === queue);
+  function rowKey({ kind, queue }: ActiveAlert, index: number, rows: ActiveAlert[]): string {
+    const earlier = rows.slice(0, index).filter((alert) => alert.kind === kind && alert.queue === queue);
     return `${kind}/${earlier.length}/${queue}`;
   }
 
@@ -83,14 +87,40 @@
   <PanelBody label="Alerts" note={view.note}>
     <h2 class="group-head">Active</h2>
     <ul>
-      {#each active as alert, index (rowKey(alert, index))}
+      {#each current as alert, index (rowKey(alert, index, current))}
         <ActiveAlertRow {alert} />
-      {:else}
+      {/each}
+      {#if dormant.length > 0}
+        <li>
+          <details data-testid="alerts.dormant">
+            <summary class="plain t2">
+              Untouched for over a week: jobs or keys in {plural(
+                new Set(dormant.map(({ queue }) => queue)).size,
+                'queue',
+              )}
+            </summary>
+            <ul>
+              {#each dormant as alert, index (rowKey(alert, index, dormant))}
+                <ActiveAlertRow {alert} />
+              {/each}
+            </ul>
+          </details>
+        </li>
+      {/if}
+      {#each view.unjudged as { queue, text } (queue)}
+        <li class="plain t2" data-testid="alerts.unjudged">
+          <b>Cannot judge {queueText(queue)}.</b>
+          <Sentence {text} />
+        </li>
+      {/each}
+      {#if view.checking}
+        <li class="plain t2" data-testid="alerts.checking">Checking…</li>
+      {:else if active.length + view.unjudged.length === 0}
         <li class="plain hstack t2" data-testid="alerts.none">
           <span class="good"><Icon name="check" size={16} /></span>
           {view.active.length > 0 ? 'All active alerts are muted' : 'No active alerts'}
         </li>
-      {/each}
+      {/if}
       {#if view.moreActive > 0}<li class="plain sub">{plural(view.moreActive, 'more alert')} not listed</li>{/if}
     </ul>
 
@@ -154,11 +184,16 @@
     {/if}
     <AlertTypes undetected={view.undetected} />
   </PanelBody>
+{:else if !alerts.error}
+  <p class="plain t2">Checking…</p>
 {/if}
 
 <style>
   h2 .sub {
     font-weight: 400;
+  }
+  summary {
+    cursor: pointer;
   }
   .plain {
     gap: var(--s3);

@@ -27,11 +27,21 @@
   $effect(() => {
     if (active === 0 || !mayOpen) return;
     mayOpen = false;
-    if (Date.now() < openUntil && !document.querySelector('[role="dialog"][data-state="open"]')) openAlerts();
+    if (Date.now() >= openUntil || document.querySelector('[role="dialog"][data-state="open"]')) return;
+    openAlerts();
+    alertsPanel.isAutomatic = true;
   });
+
+  /** A panel that has opened by itself leaves the keyboard to the screen, and closes at the first key. */
+  function anyKeydown(event: KeyboardEvent): void {
+    mayOpen = false;
+    const isOutside = !(event.target instanceof Element && event.target.closest('.popup'));
+    if (alertsPanel.isAutomatic && isOutside && !['Shift', 'Control', 'Alt', 'Meta'].includes(event.key)) closeAlerts();
+  }
 
   function focusTab(event: Event): void {
     event.preventDefault();
+    if (alertsPanel.isAutomatic) return;
     panel?.querySelector<HTMLElement>('[role="tab"][aria-selected="true"]')?.focus();
   }
 
@@ -50,7 +60,7 @@
   }
 </script>
 
-<svelte:window onpointerdowncapture={() => (mayOpen = false)} onkeydowncapture={() => (mayOpen = false)} />
+<svelte:window onpointerdowncapture={() => (mayOpen = false)} onkeydowncapture={anyKeydown} />
 
 <Dialog.Root bind:open={alertsPanel.open}>
   <Dialog.Portal>
@@ -60,6 +70,8 @@
       aria-label="Alerts and activity"
       data-testid="alerts.panel"
       preventScroll={false}
+      trapFocus={!alertsPanel.isAutomatic}
+      onCloseAutoFocus={(event) => alertsPanel.isAutomatic && event.preventDefault()}
       onOpenAutoFocus={focusTab}
       onInteractOutside={clickOutside}
       onkeydown={keydown}

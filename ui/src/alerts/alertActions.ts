@@ -32,7 +32,6 @@ export async function openFix({ queue, kind, fix }: ActiveAlert): Promise<void> 
   if (fix.action === 'viewQueue') return go('jobs', { queue, q: fix.filter ?? '' });
   if (fix.action === 'viewSchedules') return go('schedules', { q: queueLabel(queue) });
   if (fix.action === 'viewFailedJobs') return go('jobs', { queue, state: 'failed' });
-  if (fix.action === 'viewWaitingJobs') return go('jobs', { queue, state: 'waiting' });
   if (fix.action === 'viewAdds') return go('adds', { q: `${queueTerm(queue)} ${fix.filter ?? ''}`.trim() });
   // The Keys screen explains any ID that is searched for, even one that it does not list.
   if (!fix.filter) return go('keys', { q: `${queueTerm(queue)} "${fix.key?.replace(/[\\"]/g, '\\$&')}"` });

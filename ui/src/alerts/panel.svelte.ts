@@ -3,10 +3,15 @@ import { connectionState } from '../lib/route.svelte';
 
 export type PanelTab = 'alerts' | 'activity';
 
-export const alertsPanel = connectionState<{ open: boolean; tab: PanelTab }>({ open: false, tab: 'alerts' });
+export const alertsPanel = connectionState<{ open: boolean; isAutomatic: boolean; tab: PanelTab }>({
+  open: false,
+  isAutomatic: false,
+  tab: 'alerts',
+});
 
 export function openAlerts(tab: PanelTab = 'alerts'): void {
   alertsPanel.tab = tab;
+  alertsPanel.isAutomatic = false;
   alertsPanel.open = true;
 }
 

@@ -59,7 +59,8 @@
 {:else if place?.pass.doubtful && !stuck}
   <div class="line" data-testid="keys.pass">
     <Icon name="warn" />
-    <span class="num">{count(place.pass.doubtful)} of these keys and job IDs may be stuck</span>
+    <span class="num">Keys or job IDs that could not be judged: {count(place.pass.doubtful)}</span>
+    <button class="link" type="button" onclick={() => setParams({ q: 'alert:may_be_stuck' })}>Show</button>
   </div>
 {:else if place && !stuck && place.pass.done && !incompleteNote('keys') && live.overview && live.overview.counts.keys > 0}
   <div class="line" data-testid="keys.pass">

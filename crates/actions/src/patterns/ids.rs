@@ -79,30 +79,6 @@ fn is_time_near(digits: &str, at: i64) -> bool {
     TIME_UNITS.iter().any(|unit| number.saturating_mul(*unit).abs_diff(at.unsigned_abs()) < 2 * DAY_MS)
 }
 
-/// Returns whether an ID has a date or the time of its add, so that the program moves on to another ID by itself.
-pub fn has_time(id: &str, at: i64) -> bool {
-    let year = 1970 + at / (DAY_MS as i64 * 36_525 / 100);
-    let is_date = |digits: &str| {
-        matches!(digits.len(), 4 | 6 | 8 | 10 | 12 | 14)
-            && digits[..4].parse::<i64>().is_ok_and(|number| number.abs_diff(year) <= 1)
-    };
-    numbers(&without_uuids(id)).any(|digits| is_date(digits) || is_time_near(digits, at))
-}
-
-fn without_uuids(id: &str) -> String {
-    let mut rest = id;
-    let mut kept = String::new();
-    while let Some(letter) = rest.chars().next() {
-        if rest.get(..UUID_LENGTH).is_some_and(is_uuid) {
-            rest = &rest[UUID_LENGTH..];
-        } else {
-            kept.push(letter);
-            rest = &rest[letter.len_utf8()..];
-        }
-    }
-    kept
-}
-
 /// Returns whether a key or ID contains the time of its add, which makes it differ for equal tasks.
 pub fn has_add_time(id: &str, at: i64) -> bool {
     // A count of days has five digits, as do many record numbers.
@@ -112,8 +88,6 @@ pub fn has_add_time(id: &str, at: i64) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    const NOW: i64 = 1_798_687_089_861;
 
     #[test]
     fn a_missing_value_is_a_whole_part() {
@@ -150,19 +124,5 @@ mod tests {
         let uuid = "job-abcdefab-8c55-4a69-b395-a4bbe43d53dd";
         let ids = ["sync-ada", "sync-42-full", "backup", "p7-0", "send:mail:é", uuid, ""];
         assert_eq!(ids.map(pattern), ["sync-*", "sync-*", "backup", "*", "send:mail:*", "job-*", ""]);
-    }
-
-    #[test]
-    fn dates_and_time_buckets_are_times() {
-        let ids = [
-            "report-2026-12-31",
-            "week-2026W53",
-            "h-499635",
-            "t1798687089",
-            "plan_g1",
-            "order-90377",
-            "abcdefab-2026-4a69-b395-a4bbe43d53dd",
-        ];
-        assert_eq!(ids.map(|id| has_time(id, NOW)), [true, true, true, true, false, false, false]);
     }
 }

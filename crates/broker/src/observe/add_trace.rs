@@ -5,7 +5,7 @@ use crate::observe::add_log::{AddEntry, AddLog, AddSource, LoggedAdd};
 use crate::observe::add_ring::Ring;
 use crate::observe::job_index::Name;
 use crate::observe::scripted::{ScriptedAdd, options_to_json};
-use onceover_backend::incidental::only_differences;
+use onceover_backend::incidental::Differences;
 use onceover_backend::record::Run;
 use onceover_backend::trace::{
     AddOptions, AddTrace, Expiry, Feature, JobEvent, JobEventKind, KeyEnd, Library, PreviousJob, has_started,
@@ -65,19 +65,33 @@ impl AddEntry {
         // The broker's own adds are meant to follow an earlier job.
         let previous = trace.previous.filter(|_| !matches!(self.source, AddSource::Broker));
         let end = self.record.as_ref().and_then(|record| record.end()).map(Box::new);
-        let incidental_fields = self.incidental_fields().unwrap_or_default();
-        AddTrace { is_late: self.is_late, job: self.job.clone(), previous, end, incidental_fields, ..trace }
+        let Differences { paths, is_change } = self.differences().unwrap_or_default();
+        let (changed_fields, incidental_fields) = if is_change { (paths, Vec::new()) } else { (Vec::new(), paths) };
+        let ready_at =
+            self.at().0.saturating_add_unsigned(trace.options.as_ref().map_or(0, |options| options.delay_ms));
+        let runs = self.record.as_ref().map(|record| record.ended_runs(ready_at)).unwrap_or_default();
+        AddTrace {
+            is_late: self.is_late,
+            job: self.job.clone(),
+            previous,
+            end,
+            incidental_fields,
+            changed_fields,
+            runs,
+            ..trace
+        }
     }
 
-    fn incidental_fields(&self) -> Option<Vec<String>> {
+    fn differences(&self) -> Option<Differences> {
         if let Some(add) = self.scripted() {
             let kept = add.existing_data.as_ref()?.text()?;
             let sent = add.data.as_ref()?.text()?;
-            return (kept.len().max(sent.len()) <= LOGGED_OWNER_DATA_BYTES_MAX).then(|| only_differences(sent, kept));
+            return (kept.len().max(sent.len()) <= LOGGED_OWNER_DATA_BYTES_MAX)
+                .then(|| Differences::between(sent, kept, self.at().0))?;
         }
         let record = self.decided().filter(|record| record.decision.facts.data_differs)?;
         let kept = self.owner_data.as_deref().filter(|_| self.data_bytes <= LOGGED_OWNER_DATA_BYTES_MAX)?;
-        Some(only_differences(&to_json(record.add.data.as_deref()?), &to_json(kept)))
+        Differences::between(&to_json(record.add.data.as_deref()?), &to_json(kept), self.at().0)
     }
 
     /// Returns the add as a backend reports it. A bunqueue add lacks its payload and explanation.

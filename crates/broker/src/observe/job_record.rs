@@ -6,6 +6,7 @@ use crate::common::limits::{
 use crate::observe::add_log::AddSource;
 use onceover_backend::JobState;
 use onceover_backend::record::{JobEnd, Run, RunOutcome};
+use onceover_backend::runs::{EndedRun, short_error};
 use onceover_backend::trace::JobEventKind;
 use onceover_engine::api::effects::Transition;
 use onceover_engine::model::ids::ConnId;
@@ -245,6 +246,26 @@ impl JobRecord {
             error: error.map(|error| error.chars().take(END_ERROR_CHARS_MAX).collect()),
             is_removed: self.removed_at.is_some(),
         })
+    }
+
+    /// Returns the runs that have ended or lost their worker. The first one also stands for the omitted runs, which began at `ready_at`.
+    pub(crate) fn ended_runs(&self, ready_at: i64) -> Vec<EndedRun> {
+        let mut ended = Vec::new();
+        if self.removed_at.is_some() && self.finished_at.is_none() {
+            return ended;
+        }
+        for run in self.runs.iter().filter(|run| run.outcome != RunOutcome::Unknown) {
+            let Some(at) = run.ended_at.or(run.disconnected_at) else { continue };
+            let error = run.error.as_deref().and_then(short_error);
+            ended.push(EndedRun { since: run.started_at, error, ..EndedRun::new("", at, run.outcome, run.is_final) });
+        }
+        if self.omitted_runs > 0
+            && let Some(first) = ended.first_mut()
+        {
+            first.count += self.omitted_runs;
+            first.since = first.since.min(ready_at);
+        }
+        ended
     }
 
     /// Estimates the record's memory.

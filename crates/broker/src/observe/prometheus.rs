@@ -184,7 +184,8 @@ pub fn stuck_keys(core: &CoreView<'_>, redis: &[RedisQueue], count: impl Fn(&Que
 }
 
 /// Escapes a label value.
-fn escaped(label: &str) -> String {
+#[must_use]
+pub fn escaped(label: &str) -> String {
     label.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }
 

@@ -1,9 +1,10 @@
--- Reads stream entries one at a time, and returns only the short fields that describe adds. Read-only.
+-- Reads stream entries one at a time, and returns only the short fields that describe adds and runs. Read-only.
 -- KEYS: events, id
 -- ARGV: XRANGE or XREVRANGE, first ID, last ID, maximum entries, maximum bytes to examine, maximum value size,
 --   and optionally "strict" to leave out the entry that exceeds the maximum bytes
 -- Returns the entries, the queue's ID counter, and 1 if there are no more entries.
-local included = {event = true, jobId = true, name = true, deduplicationId = true, deduplicatedJobId = true, debounceId = true, delay = true}
+local included = {event = true, jobId = true, name = true, deduplicationId = true, deduplicatedJobId = true, debounceId = true, delay = true,
+  failedReason = true}
 local from, budget, value_max = ARGV[2], tonumber(ARGV[5]), tonumber(ARGV[6])
 local entries, at_end = {}, 0
 for index = 1, tonumber(ARGV[4]) do
@@ -16,6 +17,10 @@ for index = 1, tonumber(ARGV[4]) do
   for i = 1, #fields, 2 do
     local name, value = fields[i], fields[i + 1]
     budget = budget - #value
+    if name == 'failedReason' and #value > 160 then
+      -- Drops the last character if it is not ASCII, because it may be incomplete.
+      value = string.gsub(string.sub(value, 1, 160), '[\192-\255][\128-\191]*$', '')
+    end
     if included[name] and #value <= value_max then
       selected[#selected + 1] = name
       selected[#selected + 1] = value

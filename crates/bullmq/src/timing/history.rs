@@ -38,7 +38,7 @@ pub async fn complete(conn: &Connection, reading: &mut Reading, sample: &mut Sam
 }
 
 /// Returns whether a job with these options stays in the queue after it has completed.
-fn is_retained(options: &Value) -> bool {
+pub fn is_retained(options: &Value) -> bool {
     let retention = &options["removeOnComplete"];
     options.is_object()
         && *retention != true

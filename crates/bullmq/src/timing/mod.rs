@@ -2,7 +2,10 @@
 
 mod history;
 mod order;
+mod progress;
 mod sample;
+
+pub use history::is_retained;
 
 use crate::connection::Connection;
 use crate::counts::Reading;
@@ -19,6 +22,7 @@ pub async fn read(conn: &Connection, mut readings: Vec<&mut Reading>) -> Result<
             if reading.queue.is_paused != Some(true) {
                 history::complete(conn, reading, &mut sample).await?;
                 order::complete(conn, reading, &mut sample).await?;
+                progress::complete(conn, reading, &mut sample).await?;
             }
             let timing = &mut reading.queue.timing;
             timing.record(&sample.jobs);

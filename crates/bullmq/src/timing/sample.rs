@@ -54,7 +54,8 @@ enum Part {
     Prioritized,
     FirstDelayed,
     OverdueCount,
-    LastFinished,
+    LastCompleted,
+    LastFailed,
     AddCount,
 }
 
@@ -90,7 +91,11 @@ pub async fn read_ends(conn: &Connection, readings: &mut [&mut Reading]) -> Resu
             }
             _ if matches!(response, Value::ServerError(_)) => timing.is_incomplete = true,
             Part::FirstDelayed => timing.first_due_at = score().map(|score| score / DELAYED_SCALE as i64),
-            Part::LastFinished => timing.moved_at = timing.moved_at.max(score()),
+            Part::LastCompleted => {
+                timing.completed_at = score();
+                timing.moved_at = timing.moved_at.max(score());
+            }
+            Part::LastFailed => timing.moved_at = timing.moved_at.max(score()),
             // The list has been emptied since it was counted.
             _ if list(&response).is_empty() => timing.moved_at = Some(*at),
             Part::Listed(state) => targets.extend(ids.drain(..).rev().map(|id| Target { index, id, state })),
@@ -136,9 +141,9 @@ fn commands_for(reading: &Reading) -> Vec<(Part, Cmd)> {
         push(Part::OverdueCount, "ZCOUNT", "delayed", &["0", &now]);
     }
     if queue.waiting() + queue.count(JobState::Delayed) + queue.count(JobState::Active) > 0 {
-        for name in ["completed", "failed"] {
+        for (part, name) in [(Part::LastCompleted, "completed"), (Part::LastFailed, "failed")] {
             if reading.size_of(name) > 0 {
-                push(Part::LastFinished, "ZRANGE", name, &["-1", "-1", "WITHSCORES"]);
+                push(part, "ZRANGE", name, &["-1", "-1", "WITHSCORES"]);
             }
         }
     }
@@ -215,7 +220,7 @@ fn parse_job(reading: &Reading, id: &str, mut state: SampledState, fields: &Valu
         started_at,
         stalls: stalls.or(old_stalls).map_or(0, i64::unsigned_abs),
         priority: priority.unwrap_or(0),
-        is_lifo: false,
+        ..SampledJob::default()
     })
 }
 

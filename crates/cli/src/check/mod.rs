@@ -3,6 +3,7 @@
 pub mod command;
 pub mod report;
 mod rows;
+mod selection;
 
 use crate::FAILURE;
 use crate::listing::Listing;

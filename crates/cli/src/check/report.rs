@@ -1,43 +1,41 @@
 //! Reads a server for `onceoverd check` and its MCP tool.
 
-use super::rows::{self, Row};
+use super::rows::Row;
+use super::selection::{is_ignored, is_selected, matches, single_queue};
 use crate::listing::Listing;
 use crate::{progress, queues, search};
 use onceover_actions::patterns::copies::Limits;
-use onceover_actions::patterns::{EVIDENCE_MS, Patterns};
+use onceover_actions::patterns::{self, Facts, Found, Patterns, Weight};
 use onceover_args::check::CheckOptions;
 use onceover_backend::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_TIME, metered};
+use onceover_backend::runs::EVIDENCE_MS;
 use onceover_backend::{
-    AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobIdScope, Key, Omission, Queue, QueueName, QueueStatus,
-    QueueSystem, System,
+    AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobIdScope, Key, Omission, Queue, QueueIdentity,
+    QueueName, QueueSystem, System,
 };
 use onceover_connect::{AllQueues, ServerUrl};
-use onceover_explain::rows::finding::CODES;
+use onceover_explain::rows::finding::{Code, Span};
 use onceover_explain::text::content::incomplete_note;
-use onceover_explain::text::key::doubt;
-use onceover_explain::text::queue_health::{UNRECORDED_RUNS, describe};
-use onceover_explain::text::words::{code, plural};
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use onceover_explain::text::words::{code, count, plural, visible};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-/// How much a note weakens the result.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Weight {
-    None,
-    /// Warnings may have been missed.
-    Partial,
-    /// Errors may have been missed.
-    Missing,
-}
+/// The dormant queues that their line names.
+const DORMANT_LISTED_MAX: usize = 10;
 
 #[derive(Default)]
 pub struct Report {
-    /// The most serious first.
+    /// The greatest current harm first.
     pub rows: Vec<Row>,
     pub notes: Vec<(Weight, String)>,
-    pub queues: u64,
+    pub now: i64,
     /// Whether the rows come from a replica that may be out of date.
     pub is_outdated: bool,
+    queues: u64,
+    paused_queues: u64,
+    excluded_queues: u64,
+    ignored_findings: u64,
+    /// The queues for which each code could not be judged.
+    unjudged: BTreeMap<Code, BTreeSet<QueueName>>,
 }
 
 impl Report {
@@ -45,17 +43,59 @@ impl Report {
         self.notes.iter().any(|(own, _)| *own == weight)
     }
 
+    pub fn current_rows(&self) -> impl Iterator<Item = &Row> {
+        self.rows.iter().filter(|row| !row.finding.is_dormant)
+    }
+
+    /// Folds the other rows into one warning.
+    pub fn dormant_line(&self) -> Option<String> {
+        let mut queues = BTreeMap::new();
+        for row in self.rows.iter().filter(|row| row.finding.is_dormant) {
+            queues.entry(row.queue.as_ref()?).or_insert(row.finding.code.as_str());
+        }
+        let names: Vec<_> = queues
+            .iter()
+            .take(DORMANT_LISTED_MAX)
+            .map(|(queue, kind)| format!("{} ({kind})", visible(&queue.to_string())))
+            .collect();
+        (!queues.is_empty()).then(|| format!(
+            "warning: Jobs or keys in {} have not been touched for at least a week{} {}. Inspect them with --json, and then remove them or pass --exclude.",
+            plural(queues.len() as u64, "queue"),
+            if names.len() < queues.len() { ", including" } else { ":" },
+            names.join(", ")
+        ))
+    }
+
     pub fn summary(&self) -> String {
-        let errors = self.rows.iter().filter(|row| row.is_error).count() as u64;
-        let warnings = self.rows.len() as u64 - errors;
-        let queues = plural(self.queues, "queue");
-        if !self.rows.is_empty() {
+        let errors = self.rows.iter().filter(|row| row.finding.is_error).count() as u64;
+        let warnings = self.current_rows().count() as u64 - errors + u64::from(self.dormant_line().is_some());
+        let mut queues = plural(self.queues, "queue");
+        if self.paused_queues > 0 {
+            queues += &format!(" ({} paused)", count(self.paused_queues));
+        }
+        let mut text = if !self.rows.is_empty() {
             format!("Found {} and {} in {queues}.", plural(errors, "error"), plural(warnings, "warning"))
         } else if self.has_note(Weight::Missing) || self.has_note(Weight::Partial) {
             format!("Found no problems in {queues}, but the check is incomplete.")
         } else {
             format!("Found no problems in {queues}.")
+        };
+        for (verb, number, noun) in
+            [("Excluded", self.excluded_queues, "queue"), ("Ignored", self.ignored_findings, "finding")]
+        {
+            if number > 0 {
+                text += &format!(" {verb} {}.", plural(number, noun));
+            }
         }
+        for (kind, queues) in &self.unjudged {
+            let subject = match kind {
+                Code::Unknown => "the progress of jobs",
+                Code::UnverifiedJobId => "the IDs of older failed jobs",
+                kind => kind.as_str(),
+            };
+            text += &format!(" Could not judge {subject} in {}.", plural(queues.len() as u64, "queue"));
+        }
+        text
     }
 }
 
@@ -66,6 +106,8 @@ struct Checker<'a> {
     address: Vec<String>,
     deadline: Option<Instant>,
     now: i64,
+    queues: BTreeMap<QueueName, Queue>,
+    keys: BTreeMap<QueueName, Vec<Key>>,
     patterns: BTreeMap<QueueName, Patterns>,
     report: Report,
 }
@@ -78,17 +120,28 @@ pub async fn read(
     deadline: Option<Instant>,
 ) -> Result<Report, Error> {
     let now = server.now().await?;
-    let address = address.arguments();
-    let mut checker =
-        Checker { server, options, address, deadline, now, patterns: BTreeMap::new(), report: Report::default() };
-    let queues = checker.check_queues().await?;
-    checker.check_keys().await?;
+    let mut checker = Checker {
+        server,
+        options,
+        address: address.arguments(),
+        deadline,
+        now,
+        queues: BTreeMap::new(),
+        keys: BTreeMap::new(),
+        patterns: BTreeMap::new(),
+        report: Report { now, ..Report::default() },
+    };
+    checker.read_queues().await?;
+    checker.read_keys().await?;
     checker.read_adds().await?;
-    for queue in &queues {
-        checker.check_patterns(queue).await?;
+    checker.read_schedules().await?;
+    let served = patterns::served_queues(checker.queues.values());
+    for queue in checker.select_queues() {
+        checker.check_queue(&queue, &served).await?;
     }
+    checker.check_server().await?;
     progress("");
-    if server.system() != System::Onceover && !queues.is_empty() {
+    if server.system() != System::Onceover && checker.report.queues > 0 {
         checker.note(
             Weight::None,
             "Lost changes and unknown options were not checked, because only an Onceover broker records them."
@@ -96,16 +149,8 @@ pub async fn read(
         );
     }
     let mut report = checker.report;
-    report.rows.retain(|row| !is_ignored(options, row.code, &row.queue));
-    report.rows.sort_by_key(|row| (!row.is_error, CODES.iter().position(|code| *code == row.code), Reverse(row.count)));
+    report.rows.sort_by_key(|row| row.finding.rank(now));
     Ok(report)
-}
-
-fn is_ignored(options: &CheckOptions, code: &str, queue: &QueueName) -> bool {
-    let selects = |typed: &String| {
-        *typed == queue.name || *typed == queue.to_string() || QueueSystem::selects(typed, &queue.name)
-    };
-    options.ignored.iter().any(|(ignored, typed)| *ignored == code && typed.as_ref().is_none_or(selects))
 }
 
 /// Returns whether an error concerns only one request, so that the check can go on.
@@ -144,14 +189,20 @@ impl Checker<'_> {
             }
         }
         self.report.is_outdated |= list.is_outdated();
-        if let Some(text) = list.incomplete_note() {
+        let mut omissions = list.omissions();
+        omissions.retain_mut(|omission| {
+            let Omission::ForbiddenQueues { names } = omission else { return true };
+            names.retain(|name| is_selected(self.options, &QueueName::from_redis_id(name)));
+            !names.is_empty()
+        });
+        if let Some(text) = incomplete_note(&omissions, list.noun) {
             self.note(Weight::Missing, text);
         }
         Ok(())
     }
 
-    async fn check_queues(&mut self) -> Result<Vec<Queue>, Error> {
-        let name = self.options.queue.as_deref();
+    async fn read_queues(&mut self) -> Result<(), Error> {
+        let name = single_queue(self.options);
         let mut queues = Vec::new();
         let mut list = queues::listing(self.server, name);
         self.read_all(&mut list, |_, queue| queues.push(queue)).await?;
@@ -161,61 +212,47 @@ impl Checker<'_> {
         if let Some(text) = super::missing_queue(self.server, name, list.other_data.is_some()).await? {
             self.note(Weight::Missing, format!("{text} {}", list.other_data.unwrap_or_default()).trim_end().to_owned());
         }
-        queues.sort_by(|a, b| a.name.cmp(&b.name));
-        for queue in &queues {
-            let health = queue.health(self.now, self.options.max_wait_ms);
-            let text = format!("{}: {}", queue.name, describe(queue, health.status, self.now).unwrap_or_default());
-            if health.is_stuck {
-                self.report.rows.push(rows::of_queue(queue, health, self.now));
-            }
-            if health.is_stuck || is_ignored(self.options, health.status.into(), &queue.name) {
-                continue;
-            }
-            if health.status == QueueStatus::NoWorkers && health.gap.is_some() {
-                self.note(Weight::Missing, format!("{text} {UNRECORDED_RUNS}"));
-            } else if health.status == QueueStatus::NoWorkers {
-                self.note(Weight::None, format!("{text} The check will fail if this lasts."));
-            } else if health.gap.is_some() {
-                self.note(Weight::Missing, text);
-            }
-        }
-        self.report.queues = queues.len() as u64;
-        Ok(queues)
+        self.queues = queues.into_iter().map(|queue| (queue.name.clone(), queue)).collect();
+        Ok(())
     }
 
-    async fn check_keys(&mut self) -> Result<(), Error> {
-        let mut stuck: BTreeMap<(QueueName, &str), Vec<Key>> = BTreeMap::new();
-        let mut doubtful: BTreeMap<(QueueName, &str, &str), (String, u64)> = BTreeMap::new();
-        let mut list = search::keys(self.server, self.options.queue.as_deref(), "", JobIdScope::All).await?;
+    async fn read_keys(&mut self) -> Result<(), Error> {
+        let mut list = search::keys(self.server, single_queue(self.options), "", JobIdScope::All).await?;
         self.read_all(&mut list, |checker, key| {
             checker.patterns.entry(key.queue.clone()).or_default().record_key(&key.key);
-            if let Some(reason) = key.doubt() {
-                doubtful.entry((key.queue.clone(), rows::key_code(&key), doubt(reason))).or_insert((key.key, 0)).1 += 1;
-            } else if key.is_stuck() {
-                stuck.entry((key.queue.clone(), rows::key_code(&key))).or_default().push(key);
+            if patterns::is_notable(&key) {
+                checker.keys.entry(key.queue.clone()).or_default().push(key);
             }
         })
-        .await?;
-        for keys in stuck.into_values() {
-            self.report.rows.extend(rows::of_keys(keys, &self.address));
+        .await
+    }
+
+    /// Reads a broker's own schedules. Those on Redis are found through their next jobs.
+    async fn read_schedules(&mut self) -> Result<(), Error> {
+        if self.server.system() == System::BullMq {
+            return Ok(());
         }
-        for ((queue, kind, reason), (example, count)) in doubtful {
-            if !is_ignored(self.options, kind, &queue) {
-                let others = if count > 1 { format!(" and {}", plural(count - 1, "other")) } else { String::new() };
-                self.note(
-                    Weight::Missing,
-                    format!("{queue}: {}{others} may be stuck ({kind}). {reason}", code(&example)),
-                );
+        let mut pages = self.server.schedules(single_queue(self.options));
+        loop {
+            let page = match pages.next().await {
+                Err(error) if is_local_error(&error) => {
+                    self.note(Weight::Partial, format!("Cannot read the schedules: {error}"));
+                    None
+                }
+                page => page?,
+            };
+            let Some(page) = page else { return Ok(()) };
+            for schedule in page.rows.into_iter().filter(|schedule| schedule.data_hash.is_some()) {
+                self.patterns.entry(schedule.queue.clone()).or_default().record_schedule(schedule);
             }
         }
-        Ok(())
     }
 
     async fn read_adds(&mut self) -> Result<(), Error> {
         if !self.server.capabilities().supports(Capability::PastAdds) {
             return Ok(());
         }
-        let mut pages = self.server.adds(self.options.queue.as_deref(), AddsMode::Past);
+        let mut pages = self.server.adds(single_queue(self.options), AddsMode::Past);
         let started = Instant::now();
         let mut bytes = 0;
         let mut adds = 0;
@@ -254,36 +291,95 @@ impl Checker<'_> {
         Ok(())
     }
 
-    async fn check_patterns(&mut self, queue: &Queue) -> Result<(), Error> {
+    /// A broker stops listing a bunqueue queue that has no jobs, and a key can outlive its queue.
+    fn select_queues(&mut self) -> Vec<Queue> {
+        let mut queues = std::mem::take(&mut self.queues);
+        let is_bunqueue = |name: &&QueueName| {
+            name.prefix.is_none()
+                && !name.name.is_empty()
+                && QueueSystem::split_local_id(&name.name).0 == QueueSystem::Bunqueue
+        };
+        for name in self.patterns.keys().filter(is_bunqueue).chain(self.keys.keys()) {
+            queues.entry(name.clone()).or_insert_with(|| Queue { name: name.clone(), ..Queue::default() });
+        }
+        let options = self.options;
+        for pattern in &options.queues {
+            if single_queue(options).is_none() && !queues.keys().any(|name| matches(pattern, name)) {
+                self.note(Weight::Missing, format!("The check is incomplete: no queue matches {}.", code(pattern)));
+            }
+        }
+        let is_excluded = |name: &&QueueName| options.excluded.iter().any(|pattern| matches(pattern, name));
+        self.report.excluded_queues = queues.keys().filter(is_excluded).count() as u64;
+        queues.into_values().filter(|queue| is_selected(options, &queue.name)).collect()
+    }
+
+    async fn check_server(&mut self) -> Result<(), Error> {
+        let Some(rejection) = self.server.rejection().await? else { return Ok(()) };
+        let mut finding = patterns::rejected_adds(&rejection);
+        finding.span = Span { began_at: None, last_at: Some(self.now) };
+        if self.options.ignored.contains(&(finding.code, None)) {
+            self.report.ignored_findings += 1;
+        } else {
+            self.report.rows.push(Row { queue: None, finding, command: None });
+        }
+        Ok(())
+    }
+
+    async fn check_queue(&mut self, queue: &Queue, served: &HashMap<QueueIdentity, String>) -> Result<(), Error> {
+        let found = match self.read_jobs(queue).await {
+            Err(error) if is_local_error(&error) => {
+                if !queue.counts.is_empty() {
+                    self.note(Weight::Missing, format!("{}: Cannot read the jobs: {error}", queue.name));
+                }
+                Found::default()
+            }
+            found => found?,
+        };
+        let keys = self.keys.remove(&queue.name).unwrap_or_default();
+        let judgment = patterns::judge(&Facts {
+            queue,
+            keys: &Vec::from_iter(&keys),
+            found: &found,
+            found_until: self.now,
+            counted_streaks: &[],
+            served,
+            now: self.now,
+            max_wait_ms: self.options.max_wait_ms,
+        });
+        self.report.queues += 1;
+        self.report.paused_queues += u64::from(queue.is_paused == Some(true));
+        for finding in judgment.findings {
+            if is_ignored(self.options, finding.code, queue) {
+                self.report.ignored_findings += 1;
+            } else {
+                self.report.rows.push(Row::new(&queue.name, finding, &self.address));
+            }
+        }
+        for (kind, weight, text) in judgment.doubts {
+            if is_ignored(self.options, kind, queue) {
+                continue;
+            }
+            self.note(weight, format!("{}: {text}", queue.name));
+            if weight != Weight::None {
+                self.report.unjudged.entry(kind).or_default().insert(queue.name.clone());
+            }
+        }
+        Ok(())
+    }
+
+    async fn read_jobs(&mut self, queue: &Queue) -> Result<Found, Error> {
         if self.is_late() {
-            return Ok(());
+            return Ok(Found::default());
         }
         let name = queue.name.to_string();
-        progress(&format!("Comparing the jobs in {name}."));
-        let Some(named) = self.server.for_read(&name).await?.into_iter().next() else { return Ok(()) };
+        progress(&format!("Checking the jobs in {name}."));
+        let mut candidates = self.server.for_read(&name).await?.into_iter();
+        let Some(named) = candidates.find(|named| named.queue == name || queue.name.prefix.is_some()) else {
+            return Ok(Found::default());
+        };
         let time =
             self.deadline.map_or(TWIN_SEARCH_TIME, |deadline| deadline.saturating_duration_since(Instant::now()));
         let patterns = self.patterns.remove(&queue.name).unwrap_or_default();
-        let found = match patterns.finish(&named.backend, queue, Limits { time, ..Limits::FULL }, self.now).await {
-            Ok(found) => found,
-            Err(error) if is_local_error(&error) => {
-                self.note(Weight::Missing, format!("{name}: Cannot read the jobs: {error}"));
-                return Ok(());
-            }
-            Err(error) => return Err(error),
-        };
-        self.report
-            .rows
-            .extend(found.findings.into_iter().map(|finding| rows::of_finding(&queue.name, finding, &self.address)));
-        if let Some(text) = found.partial.filter(|_| !is_ignored(self.options, "queued-copies", &queue.name)) {
-            self.note(Weight::Partial, format!("{name}: {text}"));
-        }
-        if found.has_unrecorded_ids && !is_ignored(self.options, "completed-id", &queue.name) {
-            self.note(
-                Weight::None,
-                format!("{name}: The server has no record of adds, so the IDs of completed jobs were not checked."),
-            );
-        }
-        Ok(())
+        patterns.finish(&named.backend, queue, Some(Limits { time, ..Limits::FULL }), self.now).await
     }
 }

@@ -1,161 +1,93 @@
-//! Builds the rows of `onceoverd check`.
+//! Formats the findings for `onceoverd check`.
 
-use onceover_actions::patterns::ids;
-use onceover_backend::{Key, KeyKind, Queue, QueueHealth, QueueName, QueueStatus, ScheduleState, StuckReason};
-use onceover_explain::rows::finding::{Evidence, Finding};
-use onceover_explain::text::key::stuck_cause;
-use onceover_explain::text::queue_health::{describe, label};
-use onceover_explain::text::shell;
-use onceover_explain::text::words::{capitalize, code, plural};
+use onceover_backend::QueueName;
+use onceover_explain::rows::finding::{Finding, NextStep, is_named};
+use onceover_explain::text::queue_health::elapsed;
+use onceover_explain::text::{shell, visible};
 use serde_json::{Value, json};
-use std::cmp::Reverse;
 
 pub struct Row {
-    pub category: &'static str,
-    pub code: &'static str,
-    pub is_error: bool,
-    pub queue: QueueName,
-    pub pattern: Option<String>,
-    pub count: u64,
-    pub is_minimum: bool,
-    pub example: Option<String>,
-    pub problem: String,
-    pub fix: String,
+    /// `None` for a finding about the server.
+    pub queue: Option<QueueName>,
+    pub finding: Finding,
     pub command: Option<String>,
 }
 
 impl Row {
-    pub fn severity(&self) -> &'static str {
-        if self.is_error { "error" } else { "warning" }
+    /// `server` has the arguments that select the server in a command.
+    pub fn new(queue: &QueueName, finding: Finding, server: &[String]) -> Row {
+        Row { command: command(&queue.to_string(), &finding, server), queue: Some(queue.clone()), finding }
     }
 
     /// Scripts rely on these field names.
     pub fn to_json(&self) -> Value {
-        self.queue.in_json(json!({
-            "category": self.category,
-            "code": self.code,
-            "severity": self.severity(),
-            "pattern": self.pattern,
-            "count": self.count,
-            "countIsMinimum": self.is_minimum,
-            "example": self.example,
-            "problem": self.problem,
-            "fix": self.fix,
+        let finding = &self.finding;
+        let row = json!({
+            "prefix": null,
+            "queue": null,
+            "category": finding.code.category(),
+            "code": finding.code.as_str(),
+            "severity": finding.severity_name(),
+            "pattern": finding.pattern,
+            "count": finding.count,
+            "countIsMinimum": finding.is_minimum,
+            "example": finding.example,
+            "beganAt": finding.span.began_at,
+            "lastAffectedAt": finding.span.last_at,
+            "dormant": finding.is_dormant,
+            "problem": finding.problem,
+            "fix": finding.fix,
             "command": self.command,
-        }))
-    }
-}
-
-/// Returns the code of a key or job ID that is stuck, or may be.
-pub fn key_code(key: &Key) -> &'static str {
-    match key.lasting_block() {
-        Some(StuckReason::Blocked(_)) => "blocked-flow",
-        Some(StuckReason::Renewed { .. }) => "renewed-key",
-        _ if key.may_be_renewed => "renewed-key",
-        _ if key.kind == KeyKind::JobId => "stuck-job-id",
-        _ => "stuck-key",
-    }
-}
-
-/// Takes stuck keys that have the same queue and code. `server` has the arguments that select the server in a command.
-pub fn of_keys(keys: Vec<Key>, server: &[String]) -> Vec<Row> {
-    let mut rows = Vec::new();
-    for (pattern, keys) in ids::group(keys, |key| ids::pattern(&key.key)) {
-        let worst = keys.iter().min_by_key(|key| (Reverse(key.duplicates.map(|adds| adds.count)), &key.key));
-        let Some(key) = worst else { continue };
-        let noun = if key.kind == KeyKind::Key { "stuck key" } else { "stuck job ID" };
-        let fix = match key_code(key) {
-            "blocked-flow" => "Retry the job that the flow is waiting for, or remove the flow.",
-            "renewed-key" => "Release the key, and remove `extend`.",
-            "stuck-job-id" => {
-                "Remove the job to free its ID. A retried job keeps its ID. To free the ID after each failure, set `removeOnFail: true`."
-            }
-            _ => "Release the key.",
-        };
-        let cause = stuck_cause(key);
-        rows.push(Row {
-            category: "key",
-            code: key_code(key),
-            is_error: true,
-            queue: key.queue.clone(),
-            pattern: Some(pattern),
-            count: keys.len() as u64,
-            is_minimum: false,
-            example: Some(key.key.clone()),
-            problem: format!(
-                "{}{} {}. {}.",
-                plural(keys.len() as u64, noun),
-                if keys.len() == 1 { ":" } else { ", including" },
-                code(&key.key),
-                cause.trim_end_matches('.')
-            ),
-            fix: fix.to_owned(),
-            command: shell::command("why", server, &[("queue", &key.queue.to_string())], &key.key),
+            "ignore": self.ignore_flag(),
         });
-    }
-    rows
-}
-
-/// Takes a stuck queue.
-pub fn of_queue(queue: &Queue, health: QueueHealth, now: i64) -> Row {
-    let timing = &queue.timing;
-    let stopped = || queue.troubled_schedules.iter().filter(|(_, state)| matches!(state, ScheduleState::Stopped(_)));
-    let (count, example) = match health.status {
-        QueueStatus::Stalling => (1, timing.stalling.as_ref().map(|job| job.job.clone())),
-        QueueStatus::Overtaken => (1, timing.overtaken.as_ref().map(|job| job.job.clone())),
-        QueueStatus::LongRunning => (1, timing.oldest_active.as_ref().map(|(id, _)| id.clone())),
-        QueueStatus::StoppedSchedule => (stopped().count() as u64, stopped().next().map(|(id, _)| id.clone())),
-        QueueStatus::PartlyResumed => (queue.stranded, None),
-        _ => (queue.ready(now).max(1), None),
-    };
-    let label = capitalize(label(health.status).unwrap_or_default());
-    Row {
-        category: "queue",
-        code: health.status.into(),
-        is_error: true,
-        queue: queue.name.clone(),
-        pattern: None,
-        count,
-        // The diagnosis samples only a few jobs.
-        is_minimum: matches!(health.status, QueueStatus::Stalling | QueueStatus::Overtaken | QueueStatus::LongRunning),
-        problem: if example.is_some() {
-            format!("{label}.")
-        } else {
-            format!("{label}, with {} to run.", plural(count, "job"))
-        },
-        example,
-        fix: describe(queue, health.status, now).unwrap_or_default(),
-        command: None,
-    }
-}
-
-pub fn of_finding(queue: &QueueName, finding: Finding, server: &[String]) -> Row {
-    let name = queue.to_string();
-    let flags = [("queue", name.as_str())];
-    let command = match finding.evidence {
-        Evidence::QueuedCopies { .. } => {
-            shell::flags_only("jobs", server, &[flags[0], ("filter", &finding.copies_filter())])
+        match &self.queue {
+            Some(queue) => queue.in_json(row),
+            None => row,
         }
-        Evidence::UnknownOption { .. } => None,
-        Evidence::LostChange => shell::flags_only("adds", server, &[flags[0], ("filter", "late:true")]),
-        Evidence::MissingValue { has_adds, .. } => shell::flags_only(
-            if has_adds { "adds" } else { "jobs" },
-            server,
-            &[flags[0], ("filter", &finding.search_text())],
-        ),
-        Evidence::CompletedId { .. } => shell::command("why", server, &flags, &finding.example),
+    }
+
+    pub fn heading(&self) -> String {
+        let pattern = self.finding.pattern.as_deref().filter(|pattern| is_named(pattern));
+        let pattern = pattern.map(|pattern| format!(" ({})", visible(pattern))).unwrap_or_default();
+        let queue = self.queue.as_ref().map(|queue| format!(" in {}", visible(&queue.to_string()))).unwrap_or_default();
+        format!("{}: {}{queue}{pattern}", self.finding.severity_name(), self.finding.code.as_str())
+    }
+
+    /// Returns the problem with its times.
+    pub fn problem(&self, now: i64) -> String {
+        let ago = |at: Option<i64>| at.map(|at| elapsed(at.min(now), now));
+        let problem = &self.finding.problem;
+        match (ago(self.finding.span.began_at), ago(self.finding.span.last_at)) {
+            (Some(began), Some(last)) if began != last => {
+                format!("{problem} Began {began} ago, last affected work {last} ago.")
+            }
+            (Some(began), _) => format!("{problem} Began {began} ago."),
+            (None, Some(last)) => format!("{problem} Last affected work {last} ago."),
+            (None, None) => problem.clone(),
+        }
+    }
+
+    /// Returns the flag that leaves out a row which may be intended.
+    pub fn ignore_flag(&self) -> Option<String> {
+        let value = format!("{}:{}", self.finding.code.as_str(), self.queue.as_ref()?.short().replace(',', "*"));
+        (self.finding.may_be_intended || !self.finding.is_error).then(|| format!("--ignore {}", shell::quote(&value)))
+    }
+}
+
+fn command(queue: &str, finding: &Finding, server: &[String]) -> Option<String> {
+    let queue = ("queue", queue);
+    let list = |name, filter: &str| match filter {
+        "" => shell::flags_only(name, server, &[queue]),
+        _ => shell::flags_only(name, server, &[queue, ("filter", filter)]),
     };
-    Row {
-        category: "pattern",
-        code: finding.code(),
-        is_error: finding.is_error(),
-        queue: queue.clone(),
-        problem: finding.problem(),
-        fix: finding.fix(),
-        command,
-        pattern: Some(finding.pattern),
-        count: finding.count,
-        is_minimum: finding.is_minimum,
-        example: Some(finding.example),
+    match &finding.next {
+        NextStep::None | NextStep::Schedules => None,
+        NextStep::Jobs(filter) => list("jobs", filter),
+        NextStep::FailedJobs => list("jobs", "state:failed"),
+        NextStep::Adds(filter) => list("adds", filter),
+        NextStep::Keys(filter) => list("keys", filter),
+        NextStep::Why => shell::command("why", server, &[queue], finding.example.as_ref()?),
+        NextStep::RemoveScheduled(job) => shell::command("remove", server, &[queue], job),
+        NextStep::Resume => shell::flags_only("resume", server, &[queue]),
     }
 }

@@ -103,7 +103,7 @@ impl McpServer {
         annotations(read_only_hint = true)
     )]
     async fn check(&self, Parameters(args): Parameters<CheckArgs>) -> Response {
-        let options = CheckOptions { queue: args.queue, ..CheckOptions::default() };
+        let options = CheckOptions { queues: Vec::from_iter(args.queue), ..CheckOptions::default() };
         let deadline = Some(Instant::now() + response::SEARCH_TIME_MAX);
         let report = check::report::read(&self.backend, &self.address, &options, deadline).await;
         Ok(check::command::as_text(&report.map_err(error_message)?))

@@ -42,6 +42,10 @@ impl Backend for AllQueues {
         self.chain(None, Box::new(|backend, _| backend.queues()))
     }
 
+    async fn rejection(&self) -> Result<Option<String>> {
+        self.main.rejection().await
+    }
+
     async fn queue(&self, queue: &str) -> Result<Queue> {
         self.named(queue.to_owned()).await?.backend.queue(queue).await
     }

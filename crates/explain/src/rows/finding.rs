@@ -1,204 +1,210 @@
-//! The patterns in a queue's jobs and adds that suggest a bug in the program, and their text.
+//! The catalog of findings, which serves `onceoverd check`, MCP, the alerts and the metrics (docs/check.md).
 
-use crate::api::view::AlertKind;
-use crate::text::words::{code, count, plural};
-use onceover_backend::System;
+use crate::api::view::{AlertKind, Severity};
+use std::cmp::Reverse;
 
-/// The codes of `onceoverd check`, most serious first.
-pub const CODES: [&str; 17] = [
-    "no-workers",
-    "not-moving",
-    "partly-resumed",
-    "stuck-key",
-    "stuck-job-id",
-    "blocked-flow",
-    "renewed-key",
-    "stopped-schedule",
-    "stalling",
-    "long-running",
-    "overtaken",
-    "missing-value",
-    "completed-id",
-    "lost-change",
-    "queued-copies",
-    "unknown-option",
-    "unknown",
-];
+const HOUR_MS: i64 = 3_600_000;
+const DAY_MS: i64 = 24 * HOUR_MS;
 
-/// What was found, with the facts about one example.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Evidence {
-    /// The example contains `value`, such as `undefined`. `dropped` counts the duplicates of all such keys and IDs.
-    MissingValue {
-        value: &'static str,
-        dropped: u64,
-        has_adds: bool,
-    },
-    /// The example has dropped this many adds since it completed.
-    CompletedId {
-        dropped: u64,
-        is_kept_by_count: bool,
-    },
+/// What was found, most serious first. Scripts rely on these names.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr, strum::EnumString, strum::VariantNames,
+)]
+#[strum(serialize_all = "kebab-case")]
+pub enum Code {
+    RejectedAdds,
+    NoWorkers,
+    NotMoving,
+    NoCompletions,
+    PartlyResumed,
+    StuckKey,
+    StuckJobId,
+    BlockedFlow,
+    RenewedKey,
+    StarvedKey,
+    PostponedJob,
+    StoppedSchedule,
+    Stalling,
+    LongRunning,
+    Overtaken,
+    FailureRate,
+    MissingValue,
+    CompletedId,
     LostChange,
-    /// The example's payload is in `largest` jobs, and there are `sets` such payloads.
-    QueuedCopies {
-        system: System,
-        has_same_key: bool,
-        largest: u64,
-        sets: u64,
-        payload: String,
-        ignored: Vec<String>,
-    },
-    UnknownOption {
-        sentence: String,
-    },
+    WorkerDisconnected,
+    StalledJob,
+    DuplicateSchedule,
+    QueuedCopies,
+    UnknownOption,
+    UnusedOption,
+    LongPause,
+    FarFuture,
+    UnverifiedJobId,
+    /// Stands for missing evidence about a queue. No finding has this code.
+    Unknown,
 }
 
-/// One kind of evidence in one queue, for the keys, job IDs or job names that have one pattern.
+impl Code {
+    pub const NAMES: &[&str] = <Code as strum::VariantNames>::VARIANTS;
+
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
+
+    pub fn category(self) -> &'static str {
+        self.entry().0
+    }
+
+    /// Returns the category, and the kind under which alerts are logged and muted.
+    fn entry(self) -> (&'static str, AlertKind) {
+        match self {
+            Code::RejectedAdds => ("server", AlertKind::RejectedAdds),
+            Code::NoWorkers => ("queue", AlertKind::NoWorker),
+            Code::NotMoving
+            | Code::PartlyResumed
+            | Code::Stalling
+            | Code::LongRunning
+            | Code::Overtaken
+            | Code::Unknown => ("queue", AlertKind::LongWait),
+            Code::NoCompletions => ("queue", AlertKind::NoCompletions),
+            Code::StoppedSchedule => ("queue", AlertKind::StoppedSchedules),
+            Code::FailureRate => ("queue", AlertKind::FailuresRise),
+            Code::LongPause => ("queue", AlertKind::LongPause),
+            Code::WorkerDisconnected => ("queue", AlertKind::WorkerGone),
+            Code::StalledJob => ("queue", AlertKind::LeaseLost),
+            Code::StuckKey => ("key", AlertKind::StuckKeys),
+            Code::StuckJobId => ("key", AlertKind::StuckJobIds),
+            Code::BlockedFlow => ("key", AlertKind::BlockedKeys),
+            Code::RenewedKey => ("key", AlertKind::RenewedKeys),
+            Code::StarvedKey => ("key", AlertKind::StarvedKey),
+            Code::PostponedJob => ("key", AlertKind::PostponedJobs),
+            Code::UnverifiedJobId => ("key", AlertKind::UnverifiedJobId),
+            Code::MissingValue => ("pattern", AlertKind::MissingValue),
+            Code::CompletedId => ("pattern", AlertKind::CompletedId),
+            Code::LostChange => ("pattern", AlertKind::LostChange),
+            Code::DuplicateSchedule => ("pattern", AlertKind::DuplicateSchedule),
+            Code::QueuedCopies => ("pattern", AlertKind::QueuedCopies),
+            Code::UnknownOption => ("pattern", AlertKind::UnknownOption),
+            Code::UnusedOption => ("pattern", AlertKind::UnusedOption),
+            Code::FarFuture => ("pattern", AlertKind::FarFuture),
+        }
+    }
+}
+
+/// What to open or do next. The command line prints it as a command, and the UI as a button.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NextStep {
+    None,
+    /// List the queue's jobs that match this filter.
+    Jobs(String),
+    FailedJobs,
+    Adds(String),
+    /// Explain the key or job ID that is the example.
+    Why,
+    Keys(String),
+    Schedules,
+    /// Remove the job with this ID, which is in the way of its schedule.
+    RemoveScheduled(String),
+    Resume,
+}
+
+/// When something began, and when it last affected an add or a job. Either is `None` if the server does not show it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Span {
+    pub began_at: Option<i64>,
+    pub last_at: Option<i64>,
+}
+
+impl Span {
+    pub fn of(times: impl IntoIterator<Item = i64>) -> Span {
+        let mut span = Span::default();
+        for at in times {
+            span.include(at);
+        }
+        span
+    }
+
+    pub fn include(&mut self, at: i64) {
+        self.began_at = Some(self.began_at.map_or(at, |known| known.min(at)));
+        self.last_at = self.last_at.max(Some(at));
+    }
+
+    pub fn times(self) -> impl Iterator<Item = i64> {
+        self.began_at.into_iter().chain(self.last_at)
+    }
+}
+
+/// One problem of a server, of a queue, or of those of its keys, job IDs or job names that have one pattern.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    pub evidence: Evidence,
+    pub code: Code,
+    pub kind: AlertKind,
+    pub is_error: bool,
+    /// Whether nothing has touched the queue or the keys for a week.
+    pub is_dormant: bool,
+    /// Whether a correct program can get this error. That is true of every warning.
+    pub may_be_intended: bool,
     /// For example `sync-*`.
-    pub pattern: String,
-    /// The number of keys and IDs, or for copies of jobs, or for lost changes and options of adds.
+    pub pattern: Option<String>,
+    /// The number of keys, IDs, jobs, runs or adds.
     pub count: u64,
-    /// Whether only part of the queue was checked.
+    /// Whether only part of them was read.
     pub is_minimum: bool,
-    /// A key, a job ID or an option.
-    pub example: String,
+    /// A key, a job ID, a schedule or an option.
+    pub example: Option<String>,
+    pub span: Span,
+    pub problem: String,
+    pub fix: String,
+    pub next: NextStep,
 }
 
-/// A webhook can be delivered a few times, but a program that keeps adding a job is waiting for it to run.
-const INSISTENT_ADDS: u64 = 10;
-
 impl Finding {
-    pub fn kind(&self) -> AlertKind {
-        match self.evidence {
-            Evidence::MissingValue { .. } => AlertKind::MissingValue,
-            Evidence::CompletedId { .. } => AlertKind::CompletedId,
-            Evidence::LostChange => AlertKind::LostChange,
-            Evidence::QueuedCopies { .. } => AlertKind::QueuedCopies,
-            Evidence::UnknownOption { .. } => AlertKind::UnknownOption,
+    pub fn warning(code: Code, problem: String, fix: impl Into<String>) -> Finding {
+        Finding {
+            code,
+            kind: code.entry().1,
+            is_error: false,
+            is_dormant: false,
+            may_be_intended: false,
+            pattern: None,
+            count: 1,
+            is_minimum: false,
+            example: None,
+            span: Span::default(),
+            problem,
+            fix: fix.into(),
+            next: NextStep::None,
         }
     }
 
-    pub fn code(&self) -> &'static str {
-        match self.evidence {
-            Evidence::MissingValue { .. } => "missing-value",
-            Evidence::CompletedId { .. } => "completed-id",
-            Evidence::LostChange => "lost-change",
-            Evidence::QueuedCopies { .. } => "queued-copies",
-            Evidence::UnknownOption { .. } => "unknown-option",
-        }
+    pub fn error(code: Code, problem: String, fix: impl Into<String>) -> Finding {
+        Finding { is_error: true, ..Finding::warning(code, problem, fix) }
     }
 
-    /// Returns whether no correct program would do this. Retention by count cannot make a job run only once.
-    pub fn is_error(&self) -> bool {
-        match self.evidence {
-            // These words can also be real values, as in a cursor or a mode.
-            Evidence::MissingValue { value, dropped, .. } => dropped > 0 || !matches!(value, "null" | "None"),
-            Evidence::CompletedId { dropped, is_kept_by_count } => is_kept_by_count && dropped >= INSISTENT_ADDS,
-            Evidence::LostChange | Evidence::QueuedCopies { .. } | Evidence::UnknownOption { .. } => false,
-        }
+    pub fn severity(&self) -> Severity {
+        if self.is_error { Severity::Error } else { Severity::Warn }
     }
 
-    /// Returns a filter that finds the example.
-    pub fn search_text(&self) -> String {
-        format!("\"{}\"", self.example.replace('\\', "\\\\").replace('"', "\\\""))
+    /// Returns the severity as the command line and the metrics name it.
+    pub fn severity_name(&self) -> &'static str {
+        if self.is_error { "error" } else { "warning" }
     }
 
-    /// Returns a filter for the queued jobs that have the name of these copies.
-    pub fn copies_filter(&self) -> String {
-        let states = "state:waiting,prioritized,delayed";
-        if ["", "*", "__default__"].contains(&self.pattern.as_str()) {
-            return states.to_owned();
-        }
-        format!("{states} name:=\"{}\"", self.pattern.replace('\\', "\\\\").replace('"', "\\\""))
+    /// Orders findings by their current harm, the greatest first. An unknown time counts as recent.
+    pub fn rank(&self, now: i64) -> impl Ord + use<> {
+        let is_older = |at: Option<i64>, ms| at.is_some_and(|at| now.saturating_sub(at) > ms);
+        let Span { began_at, last_at } = self.span;
+        let age = [is_older(last_at, DAY_MS), is_older(began_at, DAY_MS), is_older(last_at, HOUR_MS)];
+        (self.is_dormant, !self.is_error, age, self.code, Reverse(self.count))
     }
+}
 
-    /// Formats the count with a noun, to start a sentence.
-    fn counted(&self, noun: &str) -> String {
-        format!("{}{}", if self.is_minimum { "At least " } else { "" }, plural(self.count, noun))
-    }
+/// Quotes a text for a filter.
+pub fn quoted(text: &str) -> String {
+    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
+}
 
-    pub fn problem(&self) -> String {
-        let example = code(&self.example);
-        let is_one = self.count == 1;
-        match &self.evidence {
-            Evidence::MissingValue { value, dropped, .. } => {
-                let others = if is_one {
-                    String::new()
-                } else {
-                    format!(" {} have such a part.", self.counted("key or ID").replace("key or", "keys or"))
-                };
-                let effect = match dropped {
-                    0 => "Different tasks can become duplicates of each other.".to_owned(),
-                    _ => format!("Onceover found {} as a result.", plural(*dropped, "dropped add")),
-                };
-                format!("The key or job ID {example} contains `{value}`.{others} {effect}")
-            }
-            Evidence::CompletedId { dropped, .. } => {
-                let others = if is_one {
-                    String::new()
-                } else {
-                    format!(" {} keep dropping adds.", self.counted("completed job"))
-                };
-                format!(
-                    "Job {example} has completed, and its ID has dropped at least {}.{others}",
-                    plural(*dropped, "add")
-                )
-            }
-            Evidence::LostChange => format!(
-                "{} had a different payload and arrived after the job had started, and no job has followed. The latest was for {example}.",
-                self.counted("duplicate")
-            ),
-            Evidence::QueuedCopies { largest, sets, payload, ignored, .. } => {
-                let names: Vec<String> = ignored.iter().map(|path| code(path)).collect();
-                let apart = if names.is_empty() { String::new() } else { format!(", apart from {}", names.join(", ")) };
-                let named = if ["", "*", "__default__"].contains(&self.pattern.as_str()) {
-                    String::new()
-                } else {
-                    format!(" named {}", code(&self.pattern))
-                };
-                let jobs = self.counted("queued job") + &named;
-                let payload = code(payload);
-                match sets {
-                    1 => format!("{jobs} have the same payload{apart}: {payload}. One is job {example}."),
-                    _ => format!(
-                        "{jobs} have only {} different payloads{apart}. For example, {} of them have {payload}, including job {example}.",
-                        count(*sets),
-                        count(*largest)
-                    ),
-                }
-            }
-            Evidence::UnknownOption { .. } => {
-                format!("{} had the option {example}.", self.counted("add"))
-            }
-        }
-    }
-
-    pub fn fix(&self) -> String {
-        match &self.evidence {
-            Evidence::MissingValue { .. } => "Correct the code that builds it, or add such tasks without a key or ID. The finding ends a day after the last such add.".to_owned(),
-            Evidence::CompletedId { is_kept_by_count, .. } => {
-                let once = " If it must run only once, keep it by `age`: with a count, other jobs decide when the ID becomes free.";
-                let once = if *is_kept_by_count { once } else { "" };
-                format!("If the work should run again, remove the job, and set `removeOnComplete: true`.{once}")
-            }
-            Evidence::LostChange => {
-                "If the change matters, replay the add once the key is free. The add's drawer, or `why`, names the option that keeps such changes.".to_owned()
-            }
-            Evidence::QueuedCopies { has_same_key: true, .. } => {
-                "The jobs have the same key, but it expired or was released while the first one waited. Without a `ttl`, the key is held until its job finishes.".to_owned()
-            }
-            Evidence::QueuedCopies { system, .. } => {
-                let option = match system {
-                    System::Bull => "the same `jobId`, with `removeOnComplete` and `removeOnFail`",
-                    System::BullMq | System::Bunqueue | System::Onceover => "the same key: `deduplication: { id }`",
-                };
-                format!("If one job is enough, give these adds {option}. If each job must run, nothing is wrong.")
-            }
-            Evidence::UnknownOption { sentence } => sentence.clone(),
-        }
-    }
+/// Returns whether a pattern or a job name says anything about its jobs.
+pub fn is_named(pattern: &str) -> bool {
+    !["", "*", "__default__"].contains(&pattern)
 }

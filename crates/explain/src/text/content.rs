@@ -54,12 +54,12 @@ pub fn omission_note(omission: &Omission, noun: &str) -> String {
             plural(*jobs, if *state == JobState::Failed { "failed job" } else { "waiting parent" }),
             visible(&queue.to_string())
         ),
-        Omission::ForbiddenQueues { queues, example } => format!(
+        Omission::ForbiddenQueues { names } => format!(
             "Skipped {} that this Redis user does not have permission to read{} `{example}`. To include a queue, add a key \
              pattern such as `{example}:*` to the user's ACL.",
-            plural(*queues, "queue"),
-            if *queues == 1 { ":" } else { ", including" },
-            example = visible(example),
+            plural(names.len() as u64, "queue"),
+            if names.len() == 1 { ":" } else { ", including" },
+            example = visible(names.first().map_or("", String::as_str)),
         ),
         Omission::LogGaps(gaps) => gaps_note(gaps).unwrap_or_default(),
         Omission::Outdated => "It was read from a replica whose data may be out of date.".to_owned(),

@@ -121,6 +121,10 @@ pub fn stop_cause(cause: &StopCause) -> String {
         StopCause::Unlisted(job) => {
             format!("Its next job, {}, is in none of the queue's lists. Remove that job, then {restart}", code(job))
         }
+        StopCause::Taken(jobs) => {
+            let ids = onceover_backend::join_list(jobs.iter().map(|job| code(job)), "and");
+            format!("A job that ran early still holds the ID of a future run. Remove {ids}, then {restart}")
+        }
         StopCause::NotContinued(job) => {
             format!("Job {} finished without adding the next one. Remove that job, then {restart}", code(job))
         }

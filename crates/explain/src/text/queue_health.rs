@@ -3,7 +3,9 @@
 use crate::api::view::{QueueNoteKind, QueueRow};
 use crate::text::queue::{schedule_note, stop_cause, throttle_label, throttle_sentence};
 use crate::text::words::{code, count, duration, plural};
-use onceover_backend::{Gap, JobState, Key, Overtaken, Precedence, Queue, QueueStatus, ScheduleState, Throttle};
+use onceover_backend::{
+    Gap, JobState, Key, Overtaken, Precedence, Progress, Queue, QueueStatus, ScheduleState, Throttle,
+};
 use onceover_engine::time::Millis;
 
 const MINUTE: i64 = 60_000;
@@ -70,7 +72,15 @@ pub fn explain(queue: &Queue, status: QueueStatus, now: i64) -> Option<String> {
                 _ if *is_abandoned => AWAITS_STALL_CHECK,
                 _ => "If its handler hangs, restart the worker.",
             };
-            format!("Job {} has been active for {}. {advice}", code(job), elapsed(queue.timing.active_since?, now))
+            let time = elapsed(queue.timing.active_since?, now);
+            let state = match queue.timing.progress {
+                Progress::None => format!("has been active for {time}"),
+                Progress::Untimed => {
+                    format!("has been active for {time}, and the server does not record when it last reported progress")
+                }
+                Progress::At(_) => format!("has reported no progress for {time}"),
+            };
+            format!("Job {} {state}. {advice}", code(job))
         }
         // An entry without a job can use up a concurrency limit.
         QueueStatus::NotMoving | QueueStatus::Throttled(_) if is_blocked_by_gone_job(queue) => gone_job(queue)?,

@@ -28,7 +28,7 @@ pub fn flags_only(name: &str, server: &[String], flags: &[(&str, &str)]) -> Opti
 }
 
 /// Quotes an argument. Control and invisible characters are written as escapes, so that they survive being displayed and copied.
-fn quote(text: &str) -> Cow<'_, str> {
+pub fn quote(text: &str) -> Cow<'_, str> {
     let is_plain = |character: char| character.is_ascii_alphanumeric() || "-_.:/@+".contains(character);
     if !text.is_empty() && text.chars().all(is_plain) {
         return Cow::Borrowed(text);

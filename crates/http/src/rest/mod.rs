@@ -11,6 +11,7 @@ mod call;
 mod commands;
 mod deduplication;
 pub mod events;
+mod home;
 mod idempotency;
 mod ingest;
 mod invalid_add;
@@ -81,6 +82,12 @@ impl Rest {
         Rest { guard, broker, rules, inspector: Inspector::new(server.clone()), server, hub, bodies, sockets }
     }
 
+    /// Reports the alerts of this inspector, and those of the server that it was started for.
+    #[must_use]
+    pub fn with_alerts_of(self, other: &Inspector) -> Rest {
+        Rest { inspector: self.inspector.with_alerts_of(other).with_connections(other.connections().clone()), ..self }
+    }
+
     /// Returns the request's token. `Bearer ` is optional, as in bunqueue.
     fn request_token(headers: &HeaderMap) -> Option<&str> {
         let given = headers.get(AUTHORIZATION)?;
@@ -127,6 +134,7 @@ pub fn router(rest: Arc<Rest>) -> Router {
         })
         .route_layer(middleware::from_fn_with_state(Arc::clone(&rest), namesakes::add_note))
         .route_layer(middleware::from_fn(check_path))
+        .route_layer(middleware::from_fn_with_state(Arc::clone(&rest), home::intercept))
         .layer(middleware::from_fn_with_state(Arc::clone(&rest), guarded))
         .with_state(rest)
 }

@@ -22,7 +22,7 @@ use std::sync::Arc;
 type Shared = State<Arc<Rest>>;
 
 /// The media type of Prometheus's text format.
-const PROMETHEUS_MEDIA_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
+pub const PROMETHEUS_MEDIA_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 /// The default and maximum page size for dead letters.
 const DEAD_LETTERS_DEFAULT: usize = 100;
 const DEAD_LETTERS_MAX: usize = 1_000;
@@ -147,13 +147,17 @@ async fn prometheus(State(rest): Shared) -> Response {
         Ok(redis) => redis,
         Err(error) => return unavailable(&error.message),
     };
+    let findings = match rest.inspector.findings_metrics().await {
+        Ok(findings) => findings,
+        Err(error) => return unavailable(&error.message),
+    };
     let text = move |core: &CoreView<'_>| {
         let stuck = onceover_inspect::stuck_keys(core);
         prometheus::text(core, &redis)
             + &prometheus::stuck_keys(core, &redis, |queue| stuck.get(&queue.id).copied().unwrap_or(0))
     };
     match rest.broker.view(text).await {
-        Ok(text) => ([(CONTENT_TYPE, PROMETHEUS_MEDIA_TYPE)], text).into_response(),
+        Ok(text) => ([(CONTENT_TYPE, PROMETHEUS_MEDIA_TYPE)], text + &findings).into_response(),
         Err(error) => unavailable(&error.to_string()),
     }
 }

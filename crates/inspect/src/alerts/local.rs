@@ -1,32 +1,34 @@
 //! Checks the local broker for alerts periodically, and reports them to the UI, webhooks and the host program.
 
-use crate::alerts::local_findings::LocalFindings;
-use crate::alerts::local_jobs::{recently_failed, stuck_parent_ids, waiting_demo_jobs};
+use crate::alerts::local_findings::{LocalFindings, unlisted_queues};
+use crate::alerts::local_jobs::{stuck_parent_ids, waiting_demo_jobs};
 use crate::alerts::local_keys::{self, WatchedKeys};
 use crate::history::charts;
 use crate::keys::health::{Health, HealthCache};
 use crate::query::core_access::{broker_error, read_core};
-use crate::query::key_alerts::has_worker;
 use crate::query::local_queue;
 use crate::server::LocalServer;
-use onceover_backend::{Instant, Queue, WORKER_RESTART_MS};
+use onceover_actions::patterns::rejected_adds;
+use onceover_backend::{Instant, JobState, Queue, UNWRITABLE_DATABASE, WORKER_RESTART_MS};
 use onceover_broker::alert_store::AlertFile;
 use onceover_broker::observe::sample_jobs::is_sample_queue;
 use onceover_broker::{BrokerHandle, CoreView, RaisedAlert};
 use onceover_engine::api::view::QueueView;
-use onceover_engine::time::{Millis, Timestamp};
+use onceover_engine::time::Timestamp;
 use onceover_explain::api::request::HistoryQuery;
 use onceover_explain::api::result::Outcome;
 use onceover_explain::api::view::{
-    ActionResult, Alert, AlertCause, AlertKind, AlertSummary, AlertsView, ApiError, HistoryView, UndetectedAlert,
+    ActionResult, Alert, AlertCause, AlertSummary, AlertsView, ApiError, HistoryView, UndetectedAlert,
 };
 use onceover_explain::text::words::plural;
+use onceover_inspect_remote::findings::{Findings, QueueState};
 use onceover_monitoring::alerts::monitor::{Check, QueueMetrics};
 use onceover_monitoring::alerts::remote::RemoteTrackers;
 use onceover_monitoring::alerts::tracker::{Changes, Tracker, not_saved};
 use onceover_monitoring::alerts::{AlertCauseExt, MuteTarget};
 use parking_lot::Mutex;
 
+use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -35,8 +37,6 @@ use std::time::Duration;
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// A request for alerts or charts runs a check first if the last one is older than this.
 const REQUEST_MAX_AGE: Duration = Duration::from_secs(1);
-/// A worker that has not asked for a job for this long, and has none, has probably stopped.
-const WORKER_SILENT_AFTER: Millis = Millis(5_000);
 
 /// Notifies the user of a new alert.
 pub type Notifier = fn(title: &str, text: &str);
@@ -111,6 +111,9 @@ impl Alerts {
     /// Returns the number of active alerts, and the alerts by cause.
     pub async fn summary(&self, server: &LocalServer, health: &HealthCache) -> (AlertSummary, Vec<Alert>) {
         self.local.findings.record_request();
+        if self.local.is_outdated.load(Ordering::Relaxed) && self.local.summary.lock().0.count > 0 {
+            self.local.findings.refresh(server, health).await;
+        }
         // If the broker has stopped, the overview reports why.
         let _ = self.refresh(server, health, Duration::MAX).await;
         self.local.summary.lock().clone()
@@ -124,14 +127,12 @@ impl Alerts {
         self.refresh(server, health, if has_new_findings { Duration::ZERO } else { REQUEST_MAX_AGE }).await?;
         let (revision, now) = (broker.revision(), broker.now().0);
         let mut view = self.with_state(broker, move |state| state.tracker.view(revision, now)).await?;
-        view.undetected.extend(self.local.findings.latest().and_then(|findings| findings.undetected()));
+        view.undetected.extend(self.local.findings.latest().undetected());
         let gap = |title: &str, reason: String| UndetectedAlert { title: title.to_owned(), reason };
         match server.databases().await {
             Ok(databases) if databases.values().all(|database| database.local_counts().queues == 0) => {}
             Ok(databases) => {
-                let title = "Disconnected workers, repeated stalls and shared keys";
                 view.undetected.extend(databases.values().find_map(|database| database.doubtful_keys_note()));
-                view.undetected.push(gap(title, "Detected only in bunqueue queues.".to_owned()));
                 view.undetected.extend(
                     databases
                         .values()
@@ -142,6 +143,19 @@ impl Alerts {
             Err(error) => view.undetected.push(gap("BullMQ queues", error.message)),
         }
         Ok(view)
+    }
+
+    /// Returns the findings as gauges for Prometheus.
+    pub async fn metrics(&self, server: &LocalServer, health: &HealthCache) -> Result<String, ApiError> {
+        self.local.findings.record_request();
+        let has_new_findings = self.local.findings.refresh(server, health).await;
+        self.refresh(server, health, if has_new_findings { Duration::ZERO } else { REQUEST_MAX_AGE }).await?;
+        let has_whole_lists = server
+            .databases()
+            .await
+            .is_ok_and(|databases| databases.values().all(|database| database.incomplete_keys_note().is_none()));
+        let now = server.broker().now().0;
+        self.with_state(server.broker(), move |state| state.tracker.metrics(has_whole_lists, now)).await
     }
 
     /// Returns the charts, with the queue depth and the alerts.
@@ -213,12 +227,15 @@ impl Alerts {
         let broker = server.broker();
         self.local.is_outdated.store(false, Ordering::Relaxed);
         let (local, health) = (Arc::clone(&self.local), health.latest());
-        let redis = server
-            .databases()
-            .await
-            .ok()
-            .map(|databases| databases.values().map(|database| database.alert_check()).collect());
-        let snapshot = read_core(broker, move |core| local.snapshot(core, health.as_deref(), redis)).await?;
+        let is_unchanged = local.findings.is_current(server);
+        let findings = local.findings.latest();
+        let redis = server.databases().await.ok().map(|databases| {
+            databases.values().map(|database| database.alert_check(&findings, is_unchanged)).collect()
+        });
+        let snapshot =
+            read_core(broker, move |core| local.snapshot(core, health.as_deref(), redis, &findings, is_unchanged))
+                .await?;
+        self.local.findings.record_failures(snapshot.check.queues.iter().filter_map(|queue| queue.failed).sum());
         let (local, handle) = (Arc::clone(&self.local), broker.clone());
         // This also announces the alerts, so that none is lost if the request is canceled.
         let apply = broker.run_blocking(move || local.announce(&handle, local.apply(&handle, snapshot)));
@@ -245,26 +262,37 @@ impl Alerts {
 
 impl Local {
     /// `redis` has a check for each Redis database, or is `None` if they cannot be read.
-    fn snapshot(&self, core: &CoreView<'_>, health: Option<&Health>, redis: Option<Vec<Check>>) -> Snapshot {
+    fn snapshot(
+        &self,
+        core: &CoreView<'_>,
+        health: Option<&Health>,
+        redis: Option<Vec<Check>>,
+        findings: &Findings,
+        is_unchanged: bool,
+    ) -> Snapshot {
         let mut keys = local_keys::find(core, health, &mut self.watched_keys.lock());
-        let metrics = |(queue, facts): (QueueView, Queue)| {
-            let (queue, totals) = (&queue, core.engine.totals_of(&queue.name));
-            let diagnosed = QueueMetrics::of(queue.name.to_string(), &facts, core.now.0);
-            let mut keys = keys.remove(&queue.id).unwrap_or_default();
-            stuck_parent_ids(core, queue)
-                .iter()
-                .for_each(|id| keys.entry(AlertKind::BlockedKeys).or_default().add_stuck(id));
-            let is_asking = queue.polled_at.is_some_and(|at| core.now.since(at) < WORKER_SILENT_AFTER);
+        let judge = |queue: &Queue, keys: &[&_], streaks: &[_]| {
+            let state = QueueState { id: queue.name.name.clone(), queue, keys, streaks, is_unchanged };
+            findings.judge(state, &HashMap::new(), core.now.0)
+        };
+        let metrics = |(view, mut queue): (QueueView, Queue)| {
+            let totals = core.engine.totals_of(&view.name);
+            let waiting = Some(queue.waiting());
+            let (mut keys, streaks) = keys.remove(&view.id).unwrap_or_default();
+            keys.extend(stuck_parent_ids(core, &view));
+            queue.counts.insert(
+                JobState::Waiting,
+                queue.count(JobState::Waiting).saturating_sub(waiting_demo_jobs(core, &view)),
+            );
+            if queue.waiting() == 0 {
+                queue.timing.waiting_since = None;
+            }
             QueueMetrics {
-                ready: diagnosed.ready.saturating_sub(waiting_demo_jobs(core, queue)),
-                has_worker: has_worker(core, queue),
-                is_worker_silent: !is_asking && queue.parked == 0 && queue.counts.active == 0,
+                waiting,
                 pulled: totals.pulled,
                 completed: Some(totals.completed),
                 failed: Some(totals.failed),
-                failed_jobs: if totals.failed > 0 { recently_failed(core, queue) } else { Vec::new() },
-                keys,
-                ..diagnosed
+                ..judge(&queue, &Vec::from_iter(&keys), &streaks)
             }
         };
         let (lacks_queues, lacks_keys) = (redis.is_none(), redis.iter().flatten().any(|check| check.lacks_keys));
@@ -281,9 +309,9 @@ impl Local {
         let own = local_queue::all(core).filter(|(queue, _)| !is_sample_queue(core.engine, &queue.name, core.now));
         let queues = own.map(metrics).chain(scripted);
         let is_starting = core.now.since(core.data_opened_at()).0 < WORKER_RESTART_MS;
-        let findings = self.findings.latest();
-        let of = |queue: &str| findings.as_ref().map(|findings| findings.of(queue)).unwrap_or_default();
-        let queues = queues.map(|queue| QueueMetrics { is_starting, findings: of(&queue.queue), ..queue }).collect();
+        let unlisted =
+            unlisted_queues(core).into_iter().map(|queue| QueueMetrics { waiting: Some(0), ..judge(&queue, &[], &[]) });
+        let queues = queues.chain(unlisted).collect();
         Snapshot {
             number: self.snapshots.fetch_add(1, Ordering::Relaxed),
             check: Check {
@@ -291,8 +319,9 @@ impl Local {
                 queues,
                 lacks_queues,
                 lacks_keys,
-                lacks_findings: findings.is_none(),
-                counts_from_zero: true,
+                lacks_findings: !findings.has_all_queues,
+                server: core.write_error.is_some().then(|| rejected_adds(UNWRITABLE_DATABASE)),
+                is_starting,
             },
             muted_causes: core.muted_alerts(),
             opened_at: core.data_opened_at(),

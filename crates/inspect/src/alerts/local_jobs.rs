@@ -2,11 +2,12 @@
 
 use crate::query::local_key;
 use onceover_backend::Key;
+use onceover_backend::record::RunOutcome;
+use onceover_backend::runs::{EVIDENCE_MS, EndedRun, short_error};
 use onceover_broker::CoreView;
 use onceover_engine::api::view::{BlockerCache, JobsQuery, QueueView, ScanAction};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
-use onceover_monitoring::alerts::monitor::RECENT_PERIOD;
 
 /// The queue and the tag of the jobs that the demo of 0.5.0 and earlier left in a database.
 const DEMO_QUEUE: &str = "test";
@@ -26,13 +27,14 @@ pub fn waiting_demo_jobs(core: &CoreView<'_>, queue: &QueueView) -> u64 {
     page.jobs.len() as u64
 }
 
-/// Returns the generation and the time of failure of the jobs that failed most recently.
-pub fn recently_failed(core: &CoreView<'_>, queue: &QueueView) -> Vec<(u64, i64)> {
+/// Returns the last runs of the jobs that failed most recently.
+pub fn recently_failed(core: &CoreView<'_>, queue: &QueueView) -> Vec<EndedRun> {
     let mut failed = Vec::new();
     if queue.counts.failed > 0 {
         core.engine.jobs_page(&query(queue, JobState::Failed), core.now, &mut |job| match job.failure() {
-            Some(failure) if core.now.since(failure.entered_at).0 < RECENT_PERIOD => {
-                failed.push((job.generation.0, failure.entered_at.0));
+            Some(failure) if core.now.since(failure.entered_at).0 < EVIDENCE_MS => {
+                let run = EndedRun::new(&job.id.to_string(), failure.entered_at.0, RunOutcome::Failed, true);
+                failed.push(EndedRun { error: failure.error.as_deref().and_then(short_error), ..run });
                 ScanAction::Include
             }
             _ => ScanAction::Stop,

@@ -3,15 +3,15 @@
 use crate::keys::health::Health;
 use crate::query::key_alerts::KeyInspector;
 use crate::query::local_key;
+use onceover_actions::patterns::{FAR_FUTURE_MS, Streak};
+use onceover_backend::Key;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::{EntryId, QueueId};
 use onceover_engine::model::key::{DecisionCode, KeyEntry, Outcome};
-use onceover_explain::api::view::{AlertKind, KeyAlertCode};
+use onceover_explain::api::view::KeyAlertCode;
 use onceover_explain::query::limits::KEY_STEP_MAX;
 use onceover_explain::rows::key_warnings::{POSTPONED_WITHIN, POSTPONEMENTS_MAX};
-use onceover_monitoring::alerts::AlertKindExt;
-use onceover_monitoring::alerts::monitor::AffectedKeys;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
@@ -22,7 +22,8 @@ const RECENT_ADDS_CHECKED: usize = 500;
 /// The value is the time since which the key's job has been seen to be postponed.
 pub type WatchedKeys = HashMap<(Arc<str>, Arc<str>), Option<i64>>;
 
-pub type KeysByQueue = BTreeMap<QueueId, BTreeMap<AlertKind, AffectedKeys>>;
+/// The notable keys of each queue, and those whose jobs keep being replaced.
+pub type KeysByQueue = BTreeMap<QueueId, (Vec<Key>, Vec<Streak>)>;
 
 /// Counts the stuck keys in each queue.
 pub fn stuck_keys(core: &CoreView<'_>) -> BTreeMap<QueueId, u64> {
@@ -43,31 +44,24 @@ pub fn find(core: &CoreView<'_>, health: Option<&Health>, watched: &mut WatchedK
     keys.extend(scanned.filter_map(|entry| core.engine.key_by_entry(entry)).chain(known).map(|key| (key.entry, key)));
     let (inspector, mut blockers, mut found) = (KeyInspector::new(core), BlockerCache::default(), KeysByQueue::new());
     for key in keys.into_values() {
-        let owner = core.engine.job_by_generation(key.owner);
-        for code in inspector.codes(key, owner).iter() {
-            let Some(kind) = AlertKind::of_key(code) else { continue };
-            if code == KeyAlertCode::Starving && !is_being_replaced(key, now.0) {
-                continue;
-            }
-            let name = (Arc::clone(&inspector.queue(key.queue).name), Arc::<str>::from(&*key.key));
-            let postponed_since = (code == KeyAlertCode::Starving).then(|| {
-                let since = before.get(&name).copied().flatten();
-                since.filter(|since| !has_run_since(core, &name, *since)).unwrap_or(now.0)
-            });
-            let affected = found.entry(key.queue).or_default().entry(kind).or_default();
-            match kind {
-                AlertKind::StuckKeys | AlertKind::RenewedKeys => {
-                    affected.add_stuck(&local_key::key(core, key, &mut blockers));
-                }
-                AlertKind::WorkerGone => {
-                    affected.add(&key.key, owner.and_then(|job| inspector.worker_left_at(job)).map(|at| at.0));
-                }
-                _ => affected.add(&key.key, postponed_since),
-            }
-            if watched.len() < KEY_STEP_MAX {
-                let since = watched.entry(name).or_default();
-                *since = since.or(postponed_since);
-            }
+        let codes = inspector.codes(key, core.engine.job_by_generation(key.owner));
+        let is_notable = codes.is_stuck() || key.expires_at().is_some_and(|at| at.since(now).0 > FAR_FUTURE_MS);
+        let is_postponed = codes.iter().any(|code| code == KeyAlertCode::Starving) && is_being_replaced(key, now.0);
+        if !is_notable && !is_postponed {
+            continue;
+        }
+        let name = (Arc::clone(&inspector.queue(key.queue).name), Arc::<str>::from(&*key.key));
+        let postponed_since = is_postponed.then(|| {
+            let since = before.get(&name).copied().flatten();
+            since.filter(|since| !has_run_since(core, &name, *since)).unwrap_or(key.registered_at.0)
+        });
+        let (notable, streaks) = found.entry(key.queue).or_default();
+        notable.extend(is_notable.then(|| local_key::key(core, key, &mut blockers)));
+        streaks.extend(
+            postponed_since.map(|since| Streak::counted(&key.key, key.stats().replaced, since, key.registered_at.0)),
+        );
+        if watched.len() < KEY_STEP_MAX {
+            watched.insert(name, postponed_since);
         }
     }
     found

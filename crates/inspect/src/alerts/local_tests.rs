@@ -30,8 +30,8 @@ fn a_key_alert_is_counted_muted_and_resolved_without_delay() {
     bench.add(json!({ "dataText": "2" }));
     let alert = alerts(&bench)["active"][0].clone();
     assert_eq!(
-        (&alert["title"], &alert["fix"]["key"], count()),
-        (&json!("Multiple jobs share a key in queue \"q\""), &json!("k"), json!(1))
+        (&alert["title"], &alert["fix"]["filter"], count()),
+        (&json!("Queued copies in queue \"q\""), &json!("key:=\"k\""), json!(1))
     );
 
     let mute =

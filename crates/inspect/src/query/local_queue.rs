@@ -2,7 +2,7 @@
 
 use crate::query::local_key;
 use onceover_backend::{COMPLETED_SAMPLES, sort_in_broker_order};
-use onceover_backend::{JobState, Limits, Queue, RateLimit, RateWindow, SampledJob, SampledState, Timing};
+use onceover_backend::{JobState, Limits, Progress, Queue, RateLimit, RateWindow, SampledJob, SampledState, Timing};
 use onceover_broker::CoreView;
 use onceover_engine::api::view::QueueView;
 use onceover_engine::model::job::{Job, StoredState};
@@ -38,6 +38,9 @@ fn describe(core: &CoreView<'_>, view: &QueueView) -> Queue {
     if timing.waiting_since.is_some() {
         timing.moved_at = timing.moved_at.max(finished_at(false)).max(finished_at(true));
     }
+    timing.completed_at = finished_at(false).or_else(|| {
+        jobs.iter().filter(|job| job.state == SampledState::Finished).filter_map(|job| job.started_at).max()
+    });
     timing.has_never_run = timing.moved_at.is_none() && jobs.iter().all(|job| job.started_at.is_none());
     let rate = view.limits.temporary.map(|(rate, _)| rate).or(view.limits.rate);
     let limits = Limits {
@@ -53,6 +56,8 @@ fn describe(core: &CoreView<'_>, view: &QueueView) -> Queue {
             (JobState::Waiting, counts.waiting + counts.paused),
             (JobState::Prioritized, counts.prioritized),
             (JobState::Active, counts.active),
+            (JobState::Delayed, counts.delayed),
+            (JobState::Failed, counts.failed),
         ]
         .into(),
         is_paused: Some(view.paused),
@@ -88,5 +93,6 @@ fn sampled_job(job: &Job) -> SampledJob {
         stalls: job.stall_count.into(),
         priority: job.priority.into(),
         is_lifo: job.lifo,
+        progress: if job.progress > 0.0 { Progress::Untimed } else { Progress::None },
     }
 }

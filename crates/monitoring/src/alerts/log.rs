@@ -33,26 +33,24 @@ pub(super) struct AlertLog {
 impl AlertLog {
     /// Starts, updates and ends alerts, and returns whether any started or ended. After a pause in the checks, nobody knows when a
     /// problem went away, so its alert ends when it was last seen.
-    pub fn update(&mut self, check: &Check, problems: Vec<Problem>, was_paused: bool) -> bool {
+    pub fn update(&mut self, check: &Check, was_paused: bool) -> bool {
         let (mut previous, mut has_changed) = (std::mem::take(&mut self.active), false);
-        for problem in problems {
+        for problem in check.problems() {
             let id = (problem.kind, problem.queue.clone());
             let mut record = LoggedAlert {
                 kind: problem.kind.as_str().to_owned(),
                 queue: problem.queue.clone(),
-                started_at: problem.since,
-                is_start_known: problem.is_start_known,
+                started_at: problem.began_at().map_or(check.now, |at| at.min(check.now)),
+                is_start_known: problem.began_at().is_some(),
                 ended_at: check.now,
                 is_resolved: false,
-                peak: problem.peak,
+                peak: problem.count(),
             };
             let (open, resumed) = (previous.remove(&id), self.resumable.remove(&id));
             let is_resumed = open.as_ref().map_or(resumed.is_some(), |open| open.is_resumed);
             let is_new = open.is_none();
-            match open.map(|open| open.record).or(resumed) {
-                Some(earlier) => record.merge(&earlier),
-                None if problem.is_in_grace_period => continue,
-                None => {}
+            if let Some(earlier) = open.map(|open| open.record).or(resumed) {
+                record.merge(&earlier);
             }
             has_changed |= is_new;
             self.active.insert(id, OpenAlert { problem, record, is_resumed });
@@ -60,7 +58,9 @@ impl AlertLog {
         let is_unknown = |kind: AlertKind| {
             check.lacks_queues
                 || (check.lacks_keys && !kind.key_codes().is_empty())
-                || (check.lacks_findings && kind >= AlertKind::MissingValue)
+                || (check.lacks_findings
+                    && kind.key_codes().is_empty()
+                    && !matches!(kind, AlertKind::NoWorker | AlertKind::LongWait))
         };
         self.resumable.retain(|(kind, _), _| is_unknown(*kind));
         for (id, OpenAlert { record, .. }) in previous {

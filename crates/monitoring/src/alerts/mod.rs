@@ -1,9 +1,10 @@
 //! Alerts about queues and keys, their log and their mutes (docs/monitoring.md, "Alerts").
 //!
-//! The local broker and each remote connection pass their queues' metrics to a `Tracker` every few seconds.
+//! The local broker and each remote connection pass their queues' findings to a `Tracker` every few seconds.
 
 mod kinds;
 mod log;
+pub mod metrics;
 pub mod monitor;
 mod mutes;
 mod notifications;

@@ -42,7 +42,10 @@ impl Mutes {
     }
 
     pub fn covers(&self, problem: &Problem) -> bool {
-        [None, Some(problem.kind)].into_iter().any(|kind| self.queues.contains_key(&(problem.queue.clone(), kind)))
+        let former = (problem.kind == AlertKind::QueuedCopies).then_some(AlertKind::Twin);
+        [None, Some(problem.kind), former]
+            .into_iter()
+            .any(|kind| self.queues.contains_key(&(problem.queue.clone(), kind)))
             || problem.kind.cause().is_some_and(|cause| self.causes.contains(&cause))
     }
 

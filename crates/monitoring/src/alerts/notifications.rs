@@ -2,12 +2,10 @@
 
 use crate::alerts::kinds::AlertKindExt;
 use crate::alerts::log::OpenAlert;
-use crate::alerts::monitor::{MINUTE, RECENT_PERIOD};
-use onceover_backend::MAX_WAIT_MS;
-use onceover_engine::time::Millis;
+use crate::alerts::monitor::MINUTE;
 use onceover_explain::api::view::{AlertCause, AlertKind, AlertedQueue};
-use onceover_explain::text::key::stuck_rows;
-use onceover_explain::text::words::{code, period, plural, queue_name, spelled_duration};
+use onceover_explain::rows::finding::Finding;
+use onceover_explain::text::words::{code, plural, queue_name};
 use std::collections::BTreeMap;
 
 /// An alert that recurs within this period is not announced again.
@@ -39,6 +37,7 @@ impl AlertCauseExt for AlertCause {
             AlertCause::FailuresRise => AlertKind::FailuresRise,
             AlertCause::LongWait => AlertKind::LongWait,
             AlertCause::PostponedJobs => AlertKind::PostponedJobs,
+            AlertCause::NoCompletions => AlertKind::NoCompletions,
         }
     }
 }
@@ -51,10 +50,9 @@ pub(super) struct Notifications {
 }
 
 /// The alerts of one cause in one queue.
-#[derive(Clone, Copy, Default)]
-struct Group {
-    count: u64,
-    job_ids: u64,
+#[derive(Default)]
+struct Group<'a> {
+    findings: Vec<&'a Finding>,
     is_resumed: bool,
 }
 
@@ -63,9 +61,9 @@ impl Notifications {
     pub fn update<'a>(&mut self, now: i64, alerts: impl Iterator<Item = &'a OpenAlert>) -> AlertsByCause {
         let mut raised = AlertsByCause::new();
         self.last_active_at.retain(|_, at| (0..=COOLDOWN).contains(&(now - *at)));
-        for ((cause, queue), group) in groups(alerts) {
+        for ((cause, queue), group) in groups(alerts.filter(|open| open.problem.is_urgent)) {
             if self.last_active_at.insert((cause, queue.to_owned()), now).is_none() && !group.is_resumed {
-                raised.entry(cause).or_default().push(describe(cause, queue, group));
+                raised.entry(cause).or_default().push(describe(queue, &group));
             }
         }
         raised
@@ -75,37 +73,29 @@ impl Notifications {
     pub fn list<'a>(&mut self, alerts: impl Iterator<Item = &'a OpenAlert>) {
         self.active.clear();
         for ((cause, queue), group) in groups(alerts) {
-            self.active.entry(cause).or_default().push(describe(cause, queue, group));
+            self.active.entry(cause).or_default().push(describe(queue, &group));
         }
     }
 }
 
-fn groups<'a>(alerts: impl Iterator<Item = &'a OpenAlert>) -> BTreeMap<(AlertCause, &'a str), Group> {
-    let mut groups = BTreeMap::<_, Group>::new();
+fn groups<'a>(alerts: impl Iterator<Item = &'a OpenAlert>) -> BTreeMap<(AlertCause, &'a str), Group<'a>> {
+    let mut groups = BTreeMap::<_, Group<'a>>::new();
     for OpenAlert { problem, is_resumed, .. } in alerts {
         let Some(cause) = problem.kind.cause() else { continue };
         let group = groups.entry((cause, &*problem.queue)).or_default();
-        group.count += problem.count;
-        group.job_ids += problem.job_ids;
+        group.findings.extend(&problem.findings);
         group.is_resumed |= is_resumed;
     }
     groups
 }
 
-fn describe(cause: AlertCause, queue: &str, Group { count, job_ids, .. }: Group) -> AlertedQueue {
-    let (name, jobs) = (code(queue_name(queue)), plural(count, "job"));
-    let text = match cause {
-        AlertCause::StuckKeys => {
-            format!("Queue {name} has {} blocking new jobs.", stuck_rows(count - job_ids, job_ids).unwrap_or_default())
-        }
-        AlertCause::NoWorker => format!("Queue {name} has {jobs} waiting but no workers."),
-        AlertCause::FailuresRise => {
-            format!("{jobs} in queue {name} failed permanently in the last {}.", period(Millis(RECENT_PERIOD)))
-        }
-        AlertCause::LongWait => {
-            format!("A job in queue {name} has been waiting for more than {}.", spelled_duration(Millis(MAX_WAIT_MS)))
-        }
-        AlertCause::PostponedJobs => format!("New adds keep postponing {jobs} in queue {name}."),
-    };
+fn describe(queue: &str, group: &Group<'_>) -> AlertedQueue {
+    let mut text = format!("Queue {}:", code(queue_name(queue)));
+    if let Some(worst) = group.findings.iter().min_by_key(|finding| !finding.is_error) {
+        text += &format!(" {} {}", worst.problem, worst.fix);
+    }
+    if group.findings.len() > 1 {
+        text += &format!(" The queue has {}.", plural(group.findings.len() as u64 - 1, "similar alert"));
+    }
     AlertedQueue { queue: queue.to_owned(), text }
 }

@@ -1,8 +1,9 @@
 //! The alerts, mutes and queue samples of one server, and when they are saved.
 
-use crate::alerts::kinds::{AlertKindExt, finding_alert, past_alert};
+use crate::alerts::kinds::{AlertKindExt, fix, past_alert};
 use crate::alerts::log::{AlertLog, OpenAlert};
-use crate::alerts::monitor::{Check, MINUTE, Monitor};
+use crate::alerts::metrics;
+use crate::alerts::monitor::{Check, MINUTE};
 use crate::alerts::mutes::{MuteTarget, Mutes};
 use crate::alerts::notifications::{AlertCauseExt, AlertsByCause, Notifications};
 use crate::alerts::sampler::Sampler;
@@ -11,11 +12,11 @@ use onceover_broker::alert_store::{AlertFile, AlertFileError, LoggedAlert, Mute,
 use onceover_explain::api::request::HistoryQuery;
 use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::{
-    ActionResult, ActiveAlert, Alert, AlertCause, AlertSummary, AlertsView, HistoryView, MutedCause, MutedQueue,
-    RefusalCode,
+    ActionResult, ActiveAlert, Alert, AlertCause, AlertSummary, AlertedQueue, AlertsView, HistoryView, MutedCause,
+    MutedQueue, RefusalCode,
 };
+use onceover_explain::rows::finding::Finding;
 use parking_lot::{Mutex, MutexGuard};
-use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 use strum::VariantArray;
@@ -60,7 +61,9 @@ pub struct Tracker {
     is_local: bool,
     /// The queue names that a remote server's part of the file had before the first check.
     stored_queues: HashSet<String>,
-    monitor: Monitor,
+    /// Whether the last check had read the whole server, and the queues that it could not judge.
+    has_read_all: bool,
+    unjudged: Vec<AlertedQueue>,
     log: AlertLog,
     sampler: Sampler,
     mutes: Mutes,
@@ -104,7 +107,13 @@ impl Tracker {
             self.begin_series(now);
         }
         let previous_check = previous_check.filter(|at| now - at <= PAUSE_MIN);
-        let has_changed = self.log.update(&check, self.monitor.detect(&check), previous_check.is_none());
+        let has_changed = self.log.update(&check, previous_check.is_none());
+        self.has_read_all = !(check.lacks_queues || check.lacks_keys || check.lacks_findings);
+        let doubts = check
+            .queues
+            .iter()
+            .filter_map(|queue| Some(AlertedQueue { text: queue.doubt.clone()?, queue: queue.queue.clone() }));
+        self.unjudged = doubts.collect();
         self.sampler.record(&check, previous_check.filter(|_| !self.is_local));
         let is_busy = self.sampler.has_activity || !self.log.active.is_empty() || !self.is_local;
         let interval = if is_busy { SAVE_INTERVAL } else { QUIET_SAVE_INTERVAL };
@@ -128,7 +137,8 @@ impl Tracker {
         if self.checked_at.is_some_and(|at| !(-CLOCK_TOLERANCE..=PAUSE_MAX).contains(&(now - at))) {
             self.log.interrupt();
             self.save();
-            (self.monitor, self.checked_at) = (Monitor::default(), None);
+            self.has_read_all = false;
+            self.checked_at = None;
             self.apply_mutes(now);
         }
     }
@@ -196,10 +206,14 @@ impl Tracker {
     pub fn view(&mut self, revision: u64, now: i64) -> AlertsView {
         self.load_mutes();
         self.apply_mutes(now);
-        let mut active: Vec<ActiveAlert> = self.log.active.values().flat_map(|open| self.active_alerts(open)).collect();
-        active.sort_by_key(|alert| (alert.muted, Reverse((alert.severity, alert.started_at))));
-        let more_active = active.len().saturating_sub(LISTED_MAX) as u64;
-        active.truncate(LISTED_MAX);
+        let mut findings = Vec::new();
+        for open in self.log.active.values() {
+            findings.extend(open.problem.findings.iter().map(|finding| (open, finding)));
+        }
+        findings.sort_by_cached_key(|(open, finding)| (self.mutes.covers(&open.problem), finding.rank(now)));
+        let more_active = findings.len().saturating_sub(LISTED_MAX) as u64;
+        let active =
+            findings.into_iter().take(LISTED_MAX).map(|(open, finding)| self.active_alert(open, finding)).collect();
         let resolved = self.past_alerts(now - RESOLVED_PERIOD);
         let muted_queue = |((queue, kind), until): (&MuteTarget, &Option<i64>)| MutedQueue {
             queue: queue.clone(),
@@ -210,6 +224,8 @@ impl Tracker {
         AlertsView {
             revision,
             now,
+            checking: !self.has_read_all,
+            unjudged: self.unjudged().take(QUEUES_LISTED_MAX).cloned().collect(),
             active,
             more_active,
             more_resolved: resolved.len().saturating_sub(LISTED_MAX) as u64,
@@ -220,6 +236,20 @@ impl Tracker {
             note: None,
             storage_error: self.storage_error(),
         }
+    }
+
+    /// Returns the gauges for Prometheus. `has_whole_lists` is false if part of the server cannot be read.
+    pub fn metrics(&mut self, has_whole_lists: bool, now: i64) -> String {
+        self.load_mutes();
+        self.apply_mutes(now);
+        let is_complete =
+            has_whole_lists && self.has_read_all && self.is_current(now) && self.unjudged().next().is_none();
+        metrics::status(true, is_complete)
+            + &metrics::findings(unmuted(&self.log, &self.mutes).map(|open| &open.problem))
+    }
+
+    fn unjudged(&self) -> impl Iterator<Item = &AlertedQueue> {
+        self.unjudged.iter().filter(|doubt| !self.mutes.queues.contains_key(&(doubt.queue.clone(), None)))
     }
 
     /// Returns the saved and unsaved samples for a chart.
@@ -304,37 +334,39 @@ impl Tracker {
         // An alert that was muted may never have been announced.
         self.log.active.values_mut().for_each(|open| open.is_resumed &= !self.mutes.covers(&open.problem));
         let alerts = || unmuted(&self.log, &self.mutes);
-        let severity = alerts().map(|open| open.problem.severity()).max();
-        self.summary =
-            AlertSummary { count: alerts().map(|open| open.problem.findings.len().max(1) as u64).sum(), severity };
+        let severity = alerts().filter_map(|open| open.problem.severity()).max();
+        let findings = || alerts().flat_map(|open| &open.problem.findings);
+        // The dormant ones share one row.
+        let count = findings().filter(|finding| !finding.is_dormant).count() as u64
+            + u64::from(findings().any(|finding| finding.is_dormant));
+        self.summary = AlertSummary { count, severity };
         self.notifications.list(alerts());
     }
 
     /// Muted alerts are left out, so that they do not wake an idle UI.
     fn visible_state(&self) -> impl PartialEq + use<> {
         let alerts = unmuted(&self.log, &self.mutes).map(|open| {
-            (open.problem.kind, open.problem.queue.clone(), open.problem.count, open.problem.findings.len())
+            (open.problem.kind, open.problem.queue.clone(), open.problem.count(), open.problem.findings.len())
         });
-        (alerts.collect::<Vec<_>>(), self.mutes.clone(), self.save_error.clone())
+        (alerts.collect::<Vec<_>>(), self.mutes.clone(), self.save_error.clone(), self.summary, self.unjudged().count())
     }
 
-    fn active_alerts(&self, OpenAlert { problem, record, .. }: &OpenAlert) -> Vec<ActiveAlert> {
-        let alert = ActiveAlert {
+    fn active_alert(&self, OpenAlert { problem, record, .. }: &OpenAlert, finding: &Finding) -> ActiveAlert {
+        ActiveAlert {
             kind: problem.kind,
+            code: finding.code.as_str().to_owned(),
             queue: problem.queue.clone(),
             cause: problem.kind.cause(),
-            severity: problem.kind.severity(),
-            title: problem.kind.title(&problem.queue, problem.count),
-            text: problem.text(),
-            started_at: record.started_at,
-            start_known: record.is_start_known,
+            severity: finding.severity(),
+            title: problem.kind.title(&problem.queue, finding.count),
+            text: format!("{} {}", finding.problem, finding.fix),
+            started_at: finding.span.began_at.unwrap_or(record.started_at),
+            start_known: finding.span.began_at.is_some(),
+            last_at: finding.span.last_at,
+            dormant: finding.is_dormant,
             muted: self.mutes.covers(problem),
-            fix: problem.fix(),
-        };
-        if problem.findings.is_empty() {
-            return vec![alert];
+            fix: fix(finding, &problem.queue),
         }
-        problem.findings.iter().map(|finding| finding_alert(finding, alert.clone())).collect()
     }
 
     fn past_alerts(&mut self, since: i64) -> Vec<LoggedAlert> {

@@ -1,6 +1,6 @@
 //! Tests when alerts start and end, what is announced, and what survives a restart. The tests supply the time.
 
-use crate::alerts::monitor::{AffectedKeys, Check, MINUTE, QueueMetrics};
+use crate::alerts::monitor::{Check, MINUTE, QueueMetrics};
 use crate::alerts::tracker::Tracker;
 use crate::history::charts::build_view;
 use onceover_broker::alert_store::AlertFile;
@@ -8,6 +8,7 @@ use onceover_engine::model::history::{Period, Series};
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::request::{HistoryPeriod, HistoryQuery};
 use onceover_explain::api::view::{AlertCause, AlertEnd, AlertKind, HistoryView};
+use onceover_explain::rows::finding::{Code, Finding, Span};
 use std::ops::Range;
 use std::path::PathBuf;
 
@@ -35,19 +36,17 @@ fn tracker() -> Tracker {
 }
 
 fn queue(waiting: u64, has_worker: bool) -> QueueMetrics {
-    QueueMetrics {
-        queue: "q".to_owned(),
-        waiting: Some(waiting),
-        ready: waiting,
-        has_worker,
-        ..QueueMetrics::default()
-    }
+    let finding = Finding { count: waiting, ..Finding::error(Code::NoWorkers, String::new(), "") };
+    let findings = Vec::from_iter((waiting > 0 && !has_worker).then_some(finding));
+    QueueMetrics { queue: "q".to_owned(), waiting: Some(waiting), findings, ..QueueMetrics::default() }
 }
 
-fn with_keys(kind: AlertKind, since: Option<i64>) -> QueueMetrics {
-    let mut keys = AffectedKeys::default();
-    keys.add("k", since);
-    QueueMetrics { keys: [(kind, keys)].into(), ..queue(0, true) }
+fn with(finding: Finding) -> QueueMetrics {
+    QueueMetrics { findings: vec![finding], ..queue(0, true) }
+}
+
+fn error(code: Code) -> Finding {
+    Finding::error(code, String::new(), "")
 }
 
 /// Checks a queue throughout these minutes, and returns each announced alert with its minute.
@@ -77,15 +76,17 @@ fn history(tracker: &mut Tracker, minute: i64) -> HistoryView {
 }
 
 #[test]
-fn an_outage_is_logged_from_its_first_check_with_its_peak() {
+fn an_outage_is_logged_from_its_start_and_announced_after_two_minutes() {
     let mut tracker = tracker();
     let outage = |minute| match minute {
-        5 => QueueMetrics { is_worker_silent: true, ..queue(3, true) },
-        6..12 => queue(if minute == 9 { 412 } else { 7 }, false),
-        20 => queue(1, false),
+        6..12 => with(Finding {
+            count: if minute == 9 { 412 } else { 7 },
+            span: Span::of([5 * MINUTE]),
+            ..error(Code::NoWorkers)
+        }),
         _ => queue(0, true),
     };
-    assert_eq!(run(&mut tracker, 0..30, outage), [(8, AlertCause::NoWorker)]);
+    assert_eq!(run(&mut tracker, 0..30, outage), [(7, AlertCause::NoWorker)]);
     assert_eq!(log(&mut tracker, 30), [(5, 12, AlertEnd::Resolved, "peak backlog: 412 jobs".to_owned())]);
     assert!(tracker.view(0, 30 * MINUTE).resolved[0].start_known);
 }
@@ -93,53 +94,21 @@ fn an_outage_is_logged_from_its_first_check_with_its_peak() {
 #[test]
 fn an_alert_is_announced_again_only_after_the_cooldown() {
     let raised = run(&mut tracker(), 0..120, |minute| queue(1, minute == 10 || (30..60).contains(&minute)));
-    assert_eq!(raised, [(2, AlertCause::NoWorker), (62, AlertCause::NoWorker)]);
+    assert_eq!(raised, [(0, AlertCause::NoWorker), (60, AlertCause::NoWorker)]);
 }
 
 #[test]
-fn a_long_wait_requires_a_worker() {
-    let waiting = |jobs, has_worker| {
-        move |minute: i64| QueueMetrics { held_up: (minute >= 15).then(Default::default), ..queue(jobs, has_worker) }
-    };
-    assert_eq!(run(&mut tracker(), 0..30, waiting(1, true)), [(15, AlertCause::LongWait)]);
-    assert_eq!(run(&mut tracker(), 0..30, waiting(1, false)), [(2, AlertCause::NoWorker)]);
-    assert_eq!(run(&mut tracker(), 0..30, waiting(0, false)), []);
+fn a_dormant_finding_is_not_announced() {
+    let dormant = |_| with(Finding { is_error: false, is_dormant: true, ..error(Code::NoWorkers) });
+    assert_eq!(run(&mut tracker(), 0..5, dormant), []);
 }
 
 #[test]
-fn the_failure_rate_is_compared_with_the_baseline() {
-    let failed =
-        |minute: i64| 1_000 + 2 * minute + if minute >= 50 { 15 } else { 0 } + if minute >= 100 { 40 } else { 0 };
-    let metrics = |minute| QueueMetrics { failed: Some(failed(minute).unsigned_abs()), ..queue(0, true) };
+fn a_mute_of_shared_keys_covers_queued_copies() {
     let mut tracker = tracker();
-    assert_eq!(run(&mut tracker, 0..120, metrics), [(3, AlertCause::FailuresRise), (100, AlertCause::FailuresRise)]);
-    assert_eq!(run(&mut tracker, 600..601, metrics), [], "failures between two series of checks are not recent");
-}
-
-#[test]
-fn a_job_that_fails_again_is_counted_once() {
-    let text = |metrics: &dyn Fn(i64) -> QueueMetrics| {
-        let mut tracker = tracker();
-        run(&mut tracker, 0..4, metrics);
-        tracker.view(0, 4 * MINUTE - MINUTE / 2).active[0].text.clone()
-    };
-    // Six jobs fail in minute 1 and are retried in minute 2. In minute 3, they fail again, with two others.
-    let local = |minute: i64| {
-        let (failed, jobs) = [(0, 0), (6, 6), (6, 0), (14, 8)][usize::try_from(minute).unwrap()];
-        let failed_jobs = (0..jobs).map(|job| (job, minute * MINUTE)).collect();
-        QueueMetrics { failed: Some(failed), failed_jobs, ..queue(0, true) }
-    };
-    let remote = |minute| QueueMetrics { failed: Some(100 + local(minute).failed_jobs.len() as u64), ..queue(0, true) };
-    for text in [text(&local), text(&remote)] {
-        assert!(text.starts_with("8 jobs failed permanently"), "{text}");
-    }
-}
-
-#[test]
-fn debouncing_raises_an_alert_only_if_it_goes_on() {
-    let postponed = |_| with_keys(AlertKind::PostponedJobs, Some(0));
-    assert_eq!(run(&mut tracker(), 0..2, postponed), []);
-    assert_eq!(run(&mut tracker(), 0..3, postponed), [(2, AlertCause::PostponedJobs)]);
+    assert!(tracker.mute_queue(("q".to_owned(), Some(AlertKind::Twin)), true, None, 0).unwrap().ok);
+    run(&mut tracker, 0..1, |_| with(error(Code::QueuedCopies)));
+    assert!(tracker.view(0, MINUTE).active[0].muted);
 }
 
 #[test]
@@ -150,10 +119,10 @@ fn an_alert_keeps_its_start_across_a_short_restart_only() {
     let mut restarted = folder.start();
     assert_eq!(run(&mut restarted, 12..20, |_| queue(4, false)), [], "it has been announced");
     let view = restarted.view(0, 20 * MINUTE);
-    assert_eq!((view.active[0].started_at, view.active[0].start_known, view.resolved.len()), (MINUTE, true, 0));
+    assert_eq!((view.active[0].started_at, view.active[0].start_known, view.resolved.len()), (MINUTE, false, 0));
 
     let mut later = folder.start();
-    assert_eq!(run(&mut later, 40..43, |_| queue(4, false)), [(42, AlertCause::NoWorker)]);
+    assert_eq!(run(&mut later, 40..43, |_| queue(4, false)), [(40, AlertCause::NoWorker)]);
     assert_eq!(log(&mut later, 43), [(1, 19, AlertEnd::LastSeen, "peak backlog: 9 jobs".to_owned())]);
     let view = later.view(0, 43 * MINUTE);
     assert_eq!((view.active[0].started_at, view.active[0].start_known), (40 * MINUTE, false));
@@ -170,9 +139,9 @@ fn an_alert_that_cleared_between_checks_ends_when_it_was_last_seen() {
 #[test]
 fn unread_keys_do_not_resolve_an_alert() {
     let mut tracker = tracker();
-    run(&mut tracker, 1..2, |_| with_keys(AlertKind::StuckKeys, None));
+    run(&mut tracker, 1..2, |_| with(error(Code::StuckKey)));
     tracker.observe(Check { now: 2 * MINUTE, queues: vec![queue(0, true)], lacks_keys: true, ..Check::default() });
-    run(&mut tracker, 3..4, |_| with_keys(AlertKind::StuckKeys, None));
+    run(&mut tracker, 3..4, |_| with(error(Code::StuckKey)));
     let view = tracker.view(0, 4 * MINUTE);
     assert_eq!((view.active[0].started_at, view.resolved.len()), (MINUTE, 0));
 }

@@ -16,6 +16,7 @@ pub enum AlertCause {
     FailuresRise,
     LongWait,
     PostponedJobs,
+    NoCompletions,
 }
 
 /// One cause, with the queues that it currently affects.
@@ -42,7 +43,7 @@ pub struct AlertedQueue {
     pub text: String,
 }
 
-/// What an alert is about, most severe first.
+/// The name under which the findings of one or more codes are logged and muted.
 #[derive(
     Debug,
     Clone,
@@ -72,6 +73,7 @@ pub enum AlertKind {
     PostponedJobs,
     WorkerGone,
     LeaseLost,
+    /// Occurs only in old logs and mutes. `QueuedCopies` has replaced it.
     Twin,
     /// A queue that fails `queues --check` for a reason that no other kind covers.
     StuckQueue,
@@ -80,6 +82,14 @@ pub enum AlertKind {
     LostChange,
     QueuedCopies,
     UnknownOption,
+    UnusedOption,
+    RejectedAdds,
+    NoCompletions,
+    StarvedKey,
+    DuplicateSchedule,
+    LongPause,
+    FarFuture,
+    UnverifiedJobId,
 }
 
 /// The active alerts that are not muted.
@@ -99,7 +109,11 @@ pub struct AlertSummary {
 pub struct AlertsView {
     pub revision: u64,
     pub now: i64,
-    /// One per kind and queue, or for a finding per pattern too. At most 200. Sorted by whether they are muted, then by severity, then newest first.
+    /// Whether the first read of the server is still running, so that alerts may be missing.
+    pub checking: bool,
+    /// The first few queues in which an error may have been missed, with the reasons.
+    pub unjudged: Vec<AlertedQueue>,
+    /// One per finding, at most 200. Sorted by whether they are muted, and then like `onceoverd check`.
     pub active: Vec<ActiveAlert>,
     pub more_active: u64,
     /// The alerts that ended in the last 7 days, newest first, at most 200.
@@ -119,6 +133,9 @@ pub struct AlertsView {
 #[serde(rename_all = "camelCase")]
 pub struct ActiveAlert {
     pub kind: AlertKind,
+    /// The finding's code in `onceoverd check`.
+    pub code: String,
+    /// Empty for an alert about the server.
     pub queue: String,
     /// Absent if this kind sends no notification.
     pub cause: Option<AlertCause>,
@@ -130,6 +147,10 @@ pub struct ActiveAlert {
     pub started_at: i64,
     /// If false, `startedAt` is when the alert was first seen.
     pub start_known: bool,
+    /// When the problem last affected an add or a job.
+    pub last_at: Option<i64>,
+    /// Whether nothing has touched the queue or the keys for a week.
+    pub dormant: bool,
     /// Whether its queue or its cause is muted.
     pub muted: bool,
     pub fix: AlertFix,
@@ -154,7 +175,6 @@ pub struct AlertFix {
 pub enum AlertFixAction {
     ViewQueue,
     ViewFailedJobs,
-    ViewWaitingJobs,
     ViewKeys,
     ViewJobIds,
     ViewSchedules,

@@ -29,7 +29,9 @@ pub use reported::{
     short_remote_sentence,
 };
 pub use since::{Deferral, KeyChange, Since};
-pub use warnings::{incidental_difference, mistaken_options, mistakes_sentence, shared_notes, traced_facts};
+pub use warnings::{
+    incidental_difference, mistaken_options, mistakes_sentence, shared_notes, traced_facts, unused_options,
+};
 
 #[cfg(test)]
 mod long_tests;

@@ -75,6 +75,7 @@ pub fn traced_facts(add: &Add) -> Vec<Fact> {
     let mut facts = Vec::from_iter(add.has_lost_change().then(|| payload_discarded(&job, past)));
     facts.extend(incidental_difference(add));
     facts.extend(unknown_options(add).map(|text| warning("unknown option", text)));
+    facts.extend(unused_options(add).into_iter().map(|(_, text)| warning("option had no effect", text)));
     facts.extend(custom_options(add));
     facts.extend(discarded_options(add));
     if let Some((key, id)) = add.key.as_ref().zip(add.requested_id.as_ref()).filter(|_| add.is_dropped()) {
@@ -162,6 +163,20 @@ fn unknown_paths(add: &Add, are_mistakes: bool) -> Vec<String> {
 /// Returns the paths of the options that the library ignored, and that are probably mistakes.
 pub fn mistaken_options(add: &Add) -> Vec<String> {
     unknown_paths(add, true)
+}
+
+/// Returns each option that the library accepted without doing what it asks for, with an explanation.
+pub fn unused_options(add: &Add) -> Vec<(String, String)> {
+    let mut found = Vec::new();
+    for name in add.trace.options.iter().flat_map(|options| &options.unused) {
+        if name != "repeat" {
+            found.push((name.clone(), format!("{} has no `id`, so the job is not deduplicated.", code(name))));
+        } else if add.schedule.is_none() {
+            let text = "`repeat` created no schedule, so the job runs only once. BullMQ 6 and bulk adds ignore this option. Use `upsertJobScheduler`.";
+            found.push((name.clone(), text.to_owned()));
+        }
+    }
+    found
 }
 
 fn custom_options(add: &Add) -> Option<Fact> {
