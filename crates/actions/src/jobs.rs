@@ -6,7 +6,7 @@ use onceover_backend::{
     Backend, ChangeJobs, Error, Guarded, Job, JobAction, JobChange, JobDetail, JobLinks, JobState, Outcome, Plan,
     Refusal, Selection, System,
 };
-use onceover_explain::changes::jobs::{change_message, count_with_verb};
+use onceover_explain::api::bulk::{BulkAction, BulkSummary};
 use onceover_explain::text::words::{self, visible};
 
 /// Whether a retry includes completed jobs. Running one again repeats its effects, so the user must have asked for that.
@@ -121,10 +121,7 @@ pub fn summary(report: &Report<Job>, change: JobChange) -> String {
 /// Works like [`summary`], and counts this many selected jobs that do not exist as skipped.
 pub(crate) fn summary_with_missing(report: &Report<Job>, change: JobChange, missing: usize) -> String {
     let skipped = report.skipped.len() + missing;
-    let mut text = change_message(change, report.applied.len() as u64);
-    if skipped > 0 {
-        text += &format!(" {} skipped.", count_with_verb(skipped as u64));
-    }
+    let mut text = BulkSummary::new(BulkAction::Jobs(change), report.applied.len(), skipped).message();
     text += &report.unknown_note("job");
     if let Some(error) = &report.error {
         text += &stop_note(error);

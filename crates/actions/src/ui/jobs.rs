@@ -10,6 +10,7 @@ use onceover_explain::api::view::{
     Action, ActionResult, ApiError, JobCounts, JobRow, JobState, JobsPreview, RefusalCode, Skipped,
 };
 use onceover_explain::changes::jobs::{job_change, selection_kind, too_many_note};
+use onceover_explain::changes::summary::{BulkAction, BulkSummary};
 use onceover_explain::query::limits::{BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use onceover_explain::query::plan_store::Subject;
 use onceover_explain::rows::job::add_to_counts;
@@ -157,7 +158,9 @@ async fn run(
     let result = if has_failed { refused(RefusalCode::NotPossible, message) } else { done(message) };
     let detail = unseen_consequences.filter(|_| !report.applied.is_empty());
     let ending = Some(report.ending(has_more || !gone.is_empty()));
-    Ok((ActionResult { detail, left_alone, ending, ..result }, report))
+    let summary = BulkSummary::new(BulkAction::Jobs(change), report.applied.len(), report.skipped.len() + gone.len());
+    let summary = (summary.message() == result.message).then_some(summary);
+    Ok((ActionResult { detail, left_alone, ending, summary, ..result }, report))
 }
 
 async fn find(source: &dyn RowSource, selection: JobSelection, is_fresh: bool) -> Result<FoundJobs, ApiError> {

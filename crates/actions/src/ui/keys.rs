@@ -6,6 +6,7 @@ use crate::ui::{Applied, FoundKey, RowSource, require_write_access};
 use crate::{Report, SkipReason};
 use onceover_backend::{self as backend, Backend, ErrorKind, Key, KeyKind, SetKeyTtl, Verdict};
 use onceover_engine::time::{Millis, Timestamp};
+use onceover_explain::api::bulk::{BulkAction, BulkSummary};
 use onceover_explain::api::request::{BrokerAction, KeyRef, KeyTtl, QueueAction, Request, SeenTtl};
 use onceover_explain::api::result::{Outcome, bad_request, done, refused};
 use onceover_explain::api::view::{ActionResult, ApiError, JobState, RefusalCode, Skipped};
@@ -43,7 +44,9 @@ pub async fn release_many(source: &dyn RowSource, keys: Vec<KeyRef>, skip_active
     let has_failed = report.has_failed() || (report.applied.is_empty() && !refusals.is_empty());
     let result = if has_failed { refused(RefusalCode::Changed, message) } else { done(message) };
     let (undo, ending) = (undo_release(source, &report), Some(report.ending(!refusals.is_empty())));
-    Ok(ActionResult { undo, ending, left_alone: skipped_rows(refusals), ..result })
+    let summary = BulkSummary::new(BulkAction::Release { active }, report.applied.len(), refusals.len());
+    let summary = (!report.has_failed()).then_some(summary);
+    Ok(ActionResult { undo, ending, summary, left_alone: skipped_rows(refusals), ..result })
 }
 
 /// Also returns the number of keys that `skip_active` left out.
@@ -109,6 +112,8 @@ pub async fn restore(source: &dyn RowSource, refs: Vec<KeyRef>) -> Outcome {
     let error = report.error.as_ref().map(|error| error.message.as_str());
     let message =
         restore_message(report.applied.len() as u64, refusals.len() as u64, error) + &report.unknown_note("key");
+    let summary =
+        (!report.has_failed()).then(|| BulkSummary::new(BulkAction::Restore, report.applied.len(), refusals.len()));
     let result = match (&report.applied[..], refusals.len()) {
         _ if report.has_failed() => refused(RefusalCode::NotPossible, message),
         ([], 1) => refusals.remove(0).1,
@@ -119,7 +124,7 @@ pub async fn restore(source: &dyn RowSource, refs: Vec<KeyRef>) -> Outcome {
         }
         _ => done(message),
     };
-    Ok(ActionResult { ending, left_alone: skipped_rows(refusals), ..result })
+    Ok(ActionResult { ending, summary, left_alone: skipped_rows(refusals), ..result })
 }
 
 /// Changes or removes a key's TTL. The result includes an undo request, unless that would make the key stuck again.

@@ -2,6 +2,7 @@
 
 use onceover_activity::{Ending, Outcome};
 use onceover_backend::QueueSystem;
+use onceover_explain::api::bulk::BulkSummary;
 use onceover_explain::api::request::{QueueAction, Request};
 use onceover_explain::api::view::{ActionResult, JobCounts, JobsPreview, KeysPreview, Why, WhySearch};
 use onceover_explain::query::limits::{SAMPLE_ROWS, SKIPPED_ROWS_MAX};
@@ -76,6 +77,7 @@ pub fn why_searches(searches: Vec<WhySearch>, nothing: Option<String>) -> WhySea
     WhySearch { note: note.or(nothing.filter(|_| answers.is_empty())), answers }
 }
 
+/// The messages stay apart only if one of them has more than counts, such as an error.
 pub fn results(first: ActionResult, second: ActionResult) -> ActionResult {
     let endings = || [&first, &second].into_iter().filter_map(|result| result.ending.as_ref());
     let ok = first.ok && second.ok;
@@ -89,9 +91,11 @@ pub fn results(first: ActionResult, second: ActionResult) -> ActionResult {
         _ => Vec::new(),
     });
     let keys: Vec<_> = restored.collect();
+    let summary = first.summary.zip(second.summary).map(|(first, second)| first.plus(second));
     ActionResult {
         ok,
-        message: format!("{} {}", first.message, second.message),
+        summary,
+        message: summary.map_or_else(|| format!("{} {}", first.message, second.message), BulkSummary::message),
         code: first.code.or(second.code),
         detail: join_notes([first.detail, second.detail]),
         undo: (!keys.is_empty()).then(|| Box::new(Request::QueueAction(QueueAction::RestoreKeys { keys }))),

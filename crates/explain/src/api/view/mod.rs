@@ -206,6 +206,9 @@ pub struct ActionResult {
     /// What the activity log records, if `ok` and `left_alone` do not say enough.
     #[serde(skip)]
     pub ending: Option<onceover_backend::activity::Ending>,
+    /// The counts of a bulk action, unless `message` says more than they do.
+    #[serde(skip)]
+    pub summary: Option<crate::changes::summary::BulkSummary>,
     pub revision: u64,
 }
 
