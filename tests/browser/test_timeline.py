@@ -101,7 +101,7 @@ def test_a_retry(page, local):
 
 def test_countdowns_tick(page, local):
     local.add("docs", "doc-7")
-    for screen, params, testid in [("adds", {"open": 1}, "timeline"), ("keys", {"q": "doc-7"}, "keys.why")]:
+    for screen, params, testid in [("adds", {"open": 1}, "timeline"), ("keys", {"q": "bull:docs:de:doc-7"}, "keys.why")]:
         page.show(screen, **params)
         # The first changes could come from the refreshes that follow an add.
         for _ in range(3):
@@ -113,7 +113,7 @@ def test_the_countdown_ticks_on_a_connection(redis, bullmq, stage):
     bullmq.ask("send", "bullmq6", "bull", "docs", options={"deduplication": {"id": "doc-7", "ttl": 3_000_000}})
     connect(stage, redis.url)
     stage.click("nav.keys")
-    stage.at("keys.filter").fill("doc-7")
+    stage.at("keys.filter").fill("bull:docs:de:doc-7")
     for _ in range(3):
         expect(stage.at("keys.why")).not_to_have_text(stage.at("keys.why").text_content())
 

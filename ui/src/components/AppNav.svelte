@@ -6,7 +6,7 @@
   import { Detail } from '../lib/detail.svelte';
   import { brief, count } from '../lib/format';
   import type { IconName } from '../lib/icons';
-  import { localQueues, queueTerm, queueText } from '../lib/libraries.svelte';
+  import { localQueues, queueTerm } from '../lib/libraries.svelte';
   import { ask, live } from '../lib/live.svelte';
   import { incompleteNote } from '../lib/places.svelte';
   import { formatPlace, go, route, setParams, type Screen } from '../lib/route.svelte';
@@ -89,7 +89,6 @@
             class="hstack queue"
             class:on={isSelected(name)}
             type="button"
-            aria-label={queueText(name)}
             aria-pressed={isSelected(name)}
             data-testid="nav.queue"
             data-queue={name}

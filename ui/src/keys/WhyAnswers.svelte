@@ -1,4 +1,4 @@
-<!-- @component Says above the key list what an add would do now, if the filter names one key or job ID. -->
+<!-- @component Says above the key list what an add would do now, if the filter names one key or job ID whose row is not directly below. -->
 <script lang="ts">
   import type { Diagnosis } from '../bindings/Diagnosis';
   import type { WhySearch } from '../bindings/WhySearch';
@@ -14,10 +14,10 @@
 
   interface Props {
     filter: string;
-    /** Whether the list below has no rows. Otherwise the text is probably part of a key, and only exact matches are shown. */
-    isListEmpty: boolean;
+    /** The IDs of the first rows of the list below. If it has any, the text is probably part of a key, and only exact matches are shown. */
+    firstRows: string[];
   }
-  let { filter, isListEmpty }: Props = $props();
+  let { filter, firstRows }: Props = $props();
 
   const TYPING_MS = 250;
   const REFRESH_MS = 5_000;
@@ -26,9 +26,11 @@
   const response = new Detail<{ filter: string } & WhySearch>();
   const result = $derived(response.value?.filter === filter ? response.value : null);
   /** Whether to say that nothing was found. */
-  const showsMisses = $derived(isListEmpty && !question?.isAmbiguous);
+  const showsMisses = $derived(firstRows.length === 0 && !question?.isAmbiguous);
   const rows = $derived(
-    (result?.answers ?? []).flatMap(rowsOf).filter(({ diagnosis }) => showsMisses || diagnosis.kind !== null),
+    (result?.answers ?? [])
+      .flatMap(rowsOf)
+      .filter(({ diagnosis, id }) => !firstRows.includes(id) && (showsMisses || diagnosis.kind !== null)),
   );
 
   export function hasFound(): boolean {

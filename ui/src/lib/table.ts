@@ -67,6 +67,9 @@ export type Hold = 'no' | 'inside' | 'pointing' | 'choosing';
 export const WIDTH_MIN = 44;
 export const WIDTH_MAX = 800;
 
+/** The `max` of a key beside other columns, so that a long key is shortened instead of displacing them. */
+export const KEY_WIDTH_MAX = 170;
+
 /** Rows drawn above and below the visible ones. */
 const MARGIN_ROWS = 4;
 

@@ -32,7 +32,7 @@
   import { queueLabel } from '../lib/queueId';
   import { exactlyOf, go, route, setParams } from '../lib/route.svelte';
   import { connectedSystem } from '../lib/system';
-  import type { Column } from '../lib/table';
+  import { KEY_WIDTH_MAX, type Column } from '../lib/table';
   import { monoWidth, sentenceWidth, textWidth } from '../lib/textWidth';
   import { CHIPS } from '../lib/words';
   import { settings } from '../lib/settings.svelte';
@@ -69,7 +69,7 @@
       label: 'Key',
       width: 120,
       fit: (row) => monoWidth(row.idText) + (isGroup(row) ? COUNT_PX : 0),
-      max: 320,
+      max: KEY_WIDTH_MAX,
     },
     {
       id: 'what',

@@ -104,6 +104,8 @@
   const isGrouped = $derived(!params.sort && !params.rev);
 
   let clearSelection = $state(0);
+  /** The rows that even the smallest window shows. */
+  const ROWS_IN_SIGHT = 5;
   let answers = $state<{ hasFound: () => boolean }>();
 
   const pager: Pager<KeyRow, KeysPage> = new Pager<KeyRow, KeysPage>((after) =>
@@ -187,7 +189,7 @@
   {#snippet primary()}{/snippet}
   {#snippet notes()}
     <StuckKeys />
-    <WhyAnswers bind:this={answers} filter={params.q ?? ''} isListEmpty={pager.rows.length === 0} />
+    <WhyAnswers bind:this={answers} filter={params.q ?? ''} firstRows={pager.rows.slice(0, ROWS_IN_SIGHT).map(idOf)} />
   {/snippet}
   {#snippet mark(row)}
     {@const { icon, tone } = markOf(row)}

@@ -49,6 +49,17 @@ const why: Why = {
 
 afterEach(cleanup);
 
+it('answers only for a row that the list does not show', async () => {
+  location.hash = '#/keys?q=order-42';
+  new FakeHost({
+    keys: () => keysPage([row]),
+    why: () => ({ answers: [why, { ...why, queue: 'other', title: 'In another queue' }], note: null }),
+  });
+  render(App);
+  await screen.findByTestId('keys.row');
+  expect((await screen.findByTestId('keys.why')).textContent).toContain('In another queue');
+});
+
 it('leads from a search to the cause, and applies a fix only after its preview', async () => {
   location.hash = '#/keys?q=order-42';
   const host = new FakeHost({
