@@ -3,6 +3,7 @@ import json
 
 from actions.places import ALL, BULLMQ, HOUR, on
 from kit.assertions import contains, same, until
+from kit.ephemeral import EphemeralBroker
 
 YEARLY = {"pattern": "0 0 1 1 *"}
 
@@ -32,7 +33,10 @@ def test_run_now_leaves_the_timetable(place):
     same((place.do("take"), json.loads(place("HGET", f"bull:mail:{job}", "data"))), (job, {"all": True}))
     place.do("complete", id=job)
     same([place("ZRANGE", f"bull:mail:{name}", 0, -1, "WITHSCORES") for name in ("repeat", "delayed")], timetable)
-    same([(row["jobName"], row["executions"], row["lastAt"]) for row in schedules(place, "NIGHT")], [("nightly", 0, None)])
+    [row] = schedules(place, "NIGHT")
+    same((row["jobName"], row["executions"], row["words"]), ("nightly", 0, "At 00:00 on the 1st of January"))
+    same((row["last"], row["lastJob"].rsplit("/", 1)[1]), ("completed" if place.is_local else "added", job))
+    assert row["lastAt"]
 
 
 @BULLMQ
@@ -67,10 +71,25 @@ def test_runs_are_counted(place):
     same(row["limit"], 9)
     if place.is_local:
         same((row["last"], row["lastJob"]), ("completed", place.id(job)))
-        place.do("send")
-        page = place.ask("adds", limit=9, groupTicks=True)
-        same(([row["group"] and row["group"]["count"] for row in page["rows"]], page["total"], page["hidden"]), ([None, 4], 2, 0))
-        same(len(place.ask("adds", limit=9, within=page["rows"][1]["group"]["firstSeq"])["rows"]), 4)
+    place.do("send")
+    until("all adds are listed", lambda: schedules(place) and place.ask("adds", limit=0)["total"] == 5)
+    page = place.ask("adds", limit=9, groupTicks=True)
+    same(([row["group"] and row["group"]["count"] for row in page["rows"]], page["total"], page["hidden"]), ([None, 4], 2, 0))
+    same(len(place.ask("adds", limit=9, within=page["rows"][1]["group"]["firstSeq"])["rows"]), 4)
+
+
+def test_bunqueue_ticks_are_grouped_by_decision():
+    with EphemeralBroker() as broker, broker.connect() as wire:
+        for name, prevents_overlap in (("report", False), ("sync", True)):
+            assert wire.call("Cron", name=name, queue=name, data={}, repeatEvery=HOUR, preventOverlap=prevents_overlap)["ok"]
+        for _ in range(3):
+            broker.rpc({"type": "skipAhead", "ms": HOUR})
+        for at in (None, broker.rpc({"type": "openPlace", "address": f"bunqueue://127.0.0.1:{broker.port}"})["address"]):
+            rows = broker.rpc({"type": "adds", "at": at, "limit": 9, "groupTicks": True})["rows"]
+            groups = sorted((row["queue"], row["decision"], row["group"]["count"]) for row in rows)
+            same(groups, [("report", "created", 3), ("sync", "created", 1), ("sync", "existing.key", 2)])
+            for row in rows:
+                same(broker.rpc({"type": "adds", "at": at, "limit": 9, "within": row["seq"]})["total"], row["group"]["count"])
 
 
 @on("local bullmq6")

@@ -317,18 +317,6 @@ def test_stuck_keys_have_one_count_and_keep_their_order(stage, redis, call):
     expect(stage.at("keys.drawer").get_by_role("link", name=re.compile(r"^(Job )?\d$"))).to_have_count(0)
 
 
-def test_sorts_a_short_list_and_says_that_a_long_one_is_not_sorted(stage, redis, call):
-    call("many", count=3, options=[{}])
-    call("many", "bulk", count=501, options=[{}])
-    show(stage, redis, "jobs")
-    expect(stage.at("jobs.gap")).to_contain_text("This server cannot sort jobs")
-    stage.click("nav.queue", queue="mail")
-    expect(stage.at("jobs.row").get_by_test_id("ident")).to_have_text(["3", "2", "1"])
-    expect(stage.at("jobs.gap")).to_have_count(0)
-    stage.page.get_by_role("button", name="Created").click()
-    expect(stage.at("jobs.row").get_by_test_id("ident")).to_have_text(["1", "2", "3"])
-
-
 def test_a_list_that_never_loaded_is_unavailable(stage, redis, call):
     call("send", options=KEY)
     show(stage, redis, "keys")

@@ -173,7 +173,7 @@ def test_older_versions(redis, broker):
     ui = open_ui(broker, redis)
     same([(row["name"], row["waiting"]) for row in ui.ask("queues")["rows"]], [("bull:jobs:daily", 0)])
     schedules = [(row["jobName"], row["pattern"], row["zone"], row["words"]) for row in ui.ask("schedules", limit=5)["rows"]]
-    same(schedules, [("ping", None, "", "Every 5 seconds"), ("report", "25 * * * *", "Europe/Berlin", "")])
+    same(schedules, [("ping", None, "", "Every 5 seconds"), ("report", "25 * * * *", "Europe/Berlin", "Every hour at :25")])
 
 
 def test_stopped_schedule_and_stalls(redis, bullmq, broker):

@@ -25,7 +25,7 @@ TERMS = {
 }
 UNAVAILABLE = {
     "keys": {"alert:paused"},
-    "jobs": {"priority:>0", "reason:max_attempts_exceeded"},
+    "jobs": {"reason:max_attempts_exceeded"},
     "adds": {"latency:<SLOWEST", "took:<SLOWEST", "replay:>0", "run:>0"},
 }
 IDENTITY = {"keys": ("queue", "key"), "jobs": ("queue", "name", "state"), "adds": ("queue", "name", "decision")}

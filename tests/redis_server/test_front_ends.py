@@ -164,7 +164,6 @@ def test_a_shared_name_reads_all_queues_and_changes_one(mixed):
         same(set(pick(rows(mixed, f"{command} --filter queue:legacy"))), {(LEGACY,)})
     same(len(rows(mixed, "why --queue mail welcome")[0]["otherQueues"]), 3)
     same(re.findall(r"^queue +(\S+)", cli(mixed, "jobs --queue mail --id 1").stdout, re.M), sorted(MAIL[1:]))
-    contains(cli(mixed, "jobs --filter priority:0").stderr, "BullMQ queues were not searched")
     contains(cli(mixed, "rule legacy --same id").stderr, f"does not affect `{LEGACY}`")
     contains(cli(mixed, "keys --queue ordres", 1).stderr, f"Did you mean `{ORDERS}`?")
     contains(cli(mixed, "pause bull:mail --yes", 1).stderr, "Use `mail@bullmq` or `mail@bullmq-3`")

@@ -100,14 +100,14 @@ def test_pages_have_each_row_once_and_in_order(local):
     for kind in ("adds", "keys", "jobs"):
         for queue, wanted in (("mail", "mail"), ("mail@bullmq", "mail@bullmq"), ("shop:mail", "shop:mail@bullmq")):
             same({row["queue"] for row in local.pages(kind, filter=f'queue:="{queue}"')}, {wanted})
-    contains(local.ask("jobs", filter="priority:0", limit=5)["note"], "BullMQ queues were not searched")
+    contains(local.ask("jobs", filter="reason:stalled", limit=5)["note"], "BullMQ queues were not searched")
 
 
 def test_a_mixed_selection_changes_only_what_its_preview_showed(local):
     local.fill(3)
     everything = {"by": "matching", "filter": ""}
     released = local.ask("releaseKeys", keys=local.ask("keysPreview", keys={**everything, "chip": "all"})["keys"], leaveOutActive=False)
-    same((released["message"], local.pages("keys")), ("bunqueue: Released 1 key. BullMQ: Released 2 keys.", []))
+    same((released["message"], local.pages("keys")), ("Released 3 keys.", []))
     preview = local.ask("jobsPreview", action="remove", jobs=everything)
     same(preview["possible"], 3)
     later = [f"mail@bullmq-3/{local.bullmq('send', db=3)}", f"mail@bullmq/{local.bullmq('send')}"]

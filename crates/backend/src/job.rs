@@ -277,6 +277,18 @@ pub struct JobsQuery {
     pub with_options: bool,
     /// Lists the jobs that have been removed instead. Only a broker's add log has them, so no other backend is asked.
     pub removed: bool,
+    /// Sorts the list, which must be of one queue and one state, without a search.
+    pub order: Option<JobOrder>,
+}
+
+/// An order by time. A backend that can only approximate it reports [`Omission::ExactOrder`](crate::Omission::ExactOrder).
+#[derive(Clone, Copy, Debug)]
+pub struct JobOrder {
+    /// Sorts finished jobs by when they finished, instead of when they were added.
+    pub is_by_finish: bool,
+    pub is_oldest_first: bool,
+    /// How many timestamps may be read beyond those of the returned jobs, if the server does not sort.
+    pub lookahead: usize,
 }
 
 impl JobsQuery {

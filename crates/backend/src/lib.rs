@@ -79,7 +79,7 @@ pub use flows::{FLOW_JOBS_MAX, RemoveFlow, ReplayFlow};
 pub use guarded::{Guarded, WriteAccess};
 pub use identity::IdentityCheck;
 pub use job::{
-    Job, JobChange, JobDetail, JobField, JobOrigin, JobSearch, JobState, JobsQuery, ListedOptions, RowLinks,
+    Job, JobChange, JobDetail, JobField, JobOrder, JobOrigin, JobSearch, JobState, JobsQuery, ListedOptions, RowLinks,
 };
 pub use key::{
     Assumption, Blocker, Dedup, Duplicates, JobIdScope, Key, KeyKind, Owner, RENEWAL_MIN_MS, Retention, Verdict,

@@ -54,6 +54,8 @@ pub enum Omission {
     ForbiddenQueues { names: Vec<String> },
     /// The server has queues that this connection cannot read. The text says which, in complete sentences.
     HiddenQueues(String),
+    /// A sorted list has all rows, but some may come later than they should.
+    ExactOrder,
     /// The server is a replica that may not have received the latest changes.
     Outdated,
     /// A stored value is not what its name implies, so it holds none of the list's rows.

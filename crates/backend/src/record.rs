@@ -108,6 +108,8 @@ pub struct RecordedJob {
     pub key: Option<String>,
     /// `Gone` unless the job has completed or failed.
     pub state: JobState,
+    /// An older broker does not report it.
+    pub priority: Option<i64>,
     pub added_at: i64,
     pub finished_at: Option<i64>,
     pub removed_at: Option<i64>,
@@ -136,6 +138,7 @@ impl RecordedJob {
             state: self.state,
             key: self.key.clone(),
             attempts: Some(self.omitted_runs + self.runs.len() as u64),
+            priority: self.priority,
             added_at: Some(self.added_at),
             started_at: self.runs.last().map(|run| run.started_at),
             finished_at: self.finished_at,

@@ -14,7 +14,7 @@ use redis::{Pipeline, Value};
 
 /// Waiting jobs that are searched for an ID without a job, starting with the next one to run. This takes about 1ms.
 const GONE_SEARCH_MAX: usize = 10_000;
-const SHORT_FIELDS: [&str; 4] = ["attemptsMade", "parentKey", "stc", "stalledCounter"];
+const SHORT_FIELDS: [&str; 5] = ["attemptsMade", "parentKey", "priority", "stc", "stalledCounter"];
 /// The hash field behind each job field, and its name in error messages.
 const LOADABLE: [(JobField, &str, &str); 6] = [
     (JobField::Data, "data", "the job's payload"),

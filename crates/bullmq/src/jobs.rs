@@ -19,7 +19,7 @@ use std::collections::{HashSet, VecDeque};
 
 /// The lists and sorted sets that hold jobs, with their read order and job state. Workers take from the right end of a
 /// list.
-const COLLECTIONS: [(&str, Order, JobState); 8] = [
+pub const COLLECTIONS: [(&str, Order, JobState); 8] = [
     ("active", Order::ListFromRight, JobState::Active),
     ("prioritized", Order::LowestFirst, JobState::Prioritized),
     ("wait", Order::ListFromRight, JobState::Waiting),
@@ -36,9 +36,28 @@ const SEARCHED_BYTES_MAX: u64 = ROUND_TRIP_BYTES as u64 * 5 / 4;
 
 #[derive(Clone, Copy, Debug)]
 pub enum Order {
+    ListFromLeft,
     ListFromRight,
     LowestFirst,
     HighestFirst,
+}
+
+impl Order {
+    /// Returns the words of the command that reads `count` entries.
+    pub fn range_command(self, key: String, offset: isize, count: usize) -> Vec<String> {
+        let last = offset + count as isize - 1;
+        let (name, from, to) = match self {
+            Order::ListFromLeft => ("LRANGE", offset, last),
+            Order::ListFromRight => ("LRANGE", -1 - last, -1 - offset),
+            Order::LowestFirst => ("ZRANGE", offset, last),
+            Order::HighestFirst => ("ZREVRANGE", offset, last),
+        };
+        let mut words = vec![name.to_owned(), key, from.to_string(), to.to_string()];
+        if name != "LRANGE" {
+            words.push("WITHSCORES".to_owned());
+        }
+        words
+    }
 }
 
 /// Pages through the jobs that match a query.
@@ -187,26 +206,32 @@ pub async fn read_entries(
     order: Order,
     offset: isize,
 ) -> Result<Vec<(Value, Option<String>)>, Error> {
-    let (last, mut command) = (offset + BATCH_SIZE as isize - 1, Pipeline::new());
-    match order {
-        Order::ListFromRight => command.cmd("LRANGE").arg(keyspace.key(collection)).arg(-1 - last).arg(-1 - offset),
-        Order::LowestFirst => {
-            command.cmd("ZRANGE").arg(keyspace.key(collection)).arg(offset).arg(last).arg("WITHSCORES")
-        }
-        Order::HighestFirst => {
-            command.cmd("ZREVRANGE").arg(keyspace.key(collection)).arg(offset).arg(last).arg("WITHSCORES")
-        }
-    };
+    read_range(conn, keyspace, collection, order, offset, BATCH_SIZE).await
+}
+
+/// Reads `count` entries like [`read_entries`].
+pub async fn read_range(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    collection: &str,
+    order: Order,
+    offset: isize,
+    count: usize,
+) -> Result<Vec<(Value, Option<String>)>, Error> {
+    let words = order.range_command(keyspace.key(collection), offset, count);
+    let mut command = Pipeline::new();
+    command.cmd(&words[0]).arg(&words[1..]);
     let responses = conn.query(&command).await?;
     let values = responses.first().map_or(&[][..], list);
     Ok(match order {
+        Order::ListFromLeft => values.iter().map(|id| (id.clone(), None)).collect(),
         Order::ListFromRight => values.iter().rev().map(|id| (id.clone(), None)).collect(),
         _ => values.chunks(2).map(|pair| (pair[0].clone(), pair.get(1).and_then(text))).collect(),
     })
 }
 
 /// Reads jobs that are in the given state. An ID without a job gets the state [`JobState::Gone`].
-async fn read(
+pub async fn read(
     conn: &Connection,
     keyspace: &Keyspace,
     ids: &[(String, Option<String>)],
@@ -216,7 +241,7 @@ async fn read(
 ) -> Result<Vec<Job>, Error> {
     let fields = &["progress", "name", "deid", "failedReason", "data"][usize::from(state != JobState::Active)..];
     let (values, sizes) = fields.split_at(fields.len() - usize::from(skip_data));
-    let selection = Selection { short: &["attemptsMade"], values, sizes, allow_stale: true, value_max };
+    let selection = Selection { short: &["attemptsMade", "priority"], values, sizes, allow_stale: true, value_max };
     let hashes: Vec<String> = ids.iter().map(|(id, _)| keyspace.key(id)).collect();
     let records = fields::read(conn, &hashes, selection).await?;
     let jobs = ids.iter().zip(records).map(|((id, score), mut record)| {
@@ -267,6 +292,7 @@ pub fn row(keyspace: &Keyspace, id: &str, state: JobState, runs_at: Option<i64>,
         key: field("deid").map(str::to_owned),
         // BullMQ creates the field when the first attempt finishes.
         attempts: field("atm").or_else(|| field("attemptsMade")).unwrap_or("0").parse().ok(),
+        priority: field("priority").and_then(|priority| priority.parse().ok()),
         added_at: timestamp("timestamp"),
         runs_at,
         started_at: timestamp("processedOn"),

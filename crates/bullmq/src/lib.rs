@@ -84,6 +84,7 @@ mod sentinel;
 mod servers;
 mod snapshot;
 mod socket;
+mod sorted_jobs;
 mod state;
 mod stored_ids;
 mod timing;
@@ -277,6 +278,9 @@ impl Backend for BullMq {
     }
 
     fn jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
+        if let Some(order) = query.order {
+            return reporting(sorted_jobs::SortedJobs::new(self.servers.clone(), query, order));
+        }
         reporting(jobs::Jobs::new(self.discover(query.queue.as_deref()), query))
     }
 

@@ -2,10 +2,7 @@
 
 use crate::listing::Listing;
 use onceover_args::jobs::SearchText;
-use onceover_backend::{
-    Add, AddsMode, Backend, Error, Instant, Job, JobIdScope, JobSearch, JobsQuery, Key, Omission, QueueName,
-    QueueSystem, System,
-};
+use onceover_backend::{Add, AddsMode, Backend, Error, Instant, Job, JobIdScope, JobSearch, JobsQuery, Key, QueueName};
 use onceover_explain::api::view::{ApiError, SearchMatch};
 use onceover_explain::query::filter::{Filter, Row, exact_key_filter};
 use onceover_explain::query::filter_times::{TimeZone, with_utc_offsets};
@@ -17,7 +14,6 @@ use std::sync::Arc;
 
 /// The [`Error::field`] of an invalid search, which is a usage error.
 pub const FIELD: &str = "filter";
-const UNREPORTED_ON_REDIS: &[job::Field] = &[job::Field::Priority];
 const LOCAL_ONLY: &str = "this field is available only in the UI of the local broker.";
 
 /// A parsed filter, and the server's time for its ages and dates.
@@ -109,28 +105,16 @@ pub async fn adds<'a>(
 pub struct JobMatcher {
     search: Search<job::Field>,
     id: Option<String>,
-    /// The broker's BullMQ queues, if the filter has a field that they do not report.
-    unsearchable: Vec<QueueName>,
 }
 
 impl JobMatcher {
     pub async fn new(backend: &dyn Backend, text: &SearchText) -> Result<Arc<JobMatcher>, Error> {
-        let unreported: &[job::Field] = match backend.system() {
-            System::BullMq | System::Bull => UNREPORTED_ON_REDIS,
-            _ => &[],
-        };
         let parse = |filter: &str| {
-            let filter = Filter::parse(filter, job::FIELDS)?.refuse_unreported(unreported)?;
-            let filter = filter.refuse(&[job::Field::Reason], LOCAL_ONLY)?;
+            let filter = Filter::parse(filter, job::FIELDS)?.refuse(&[job::Field::Reason], LOCAL_ONLY)?;
             text.words.iter().try_fold(filter, |filter, words| filter.with_words(words))
         };
         let id = text.filter.is_empty().then(|| text.words.join(" ").trim().to_owned());
-        let (search, mut unsearchable) = (Search::new(backend, &text.filter, parse).await?, Vec::new());
-        if parse(&text.filter).is_ok_and(|filter| filter.refuse_unreported(UNREPORTED_ON_REDIS).is_err()) {
-            unsearchable = backend.known_queues().await?;
-            unsearchable.retain(|queue| QueueSystem::split_local_id(&queue.name).0 != QueueSystem::Bunqueue);
-        }
-        Ok(Arc::new(JobMatcher { search, id, unsearchable }))
+        Ok(Arc::new(JobMatcher { search: Search::new(backend, &text.filter, parse).await?, id }))
     }
 
     /// Fails if the filter is invalid. A change does not guess that such a text was meant as a key.
@@ -147,13 +131,7 @@ impl JobMatcher {
     ) -> Listing<'a, Job> {
         let search = (!self.search.filter.is_empty()).then(|| Arc::clone(self) as Arc<dyn JobSearch>);
         let pages = backend.jobs(JobsQuery { queue: queue.map(str::to_owned), search, ..query });
-        let mut listing = Listing::new(backend, queue, "job", pages).failing_if_empty(self.search.invalid.clone());
-        if self.unsearchable.iter().any(|id| queue.is_none_or(|queue| QueueSystem::selects(queue, &id.name))) {
-            listing.omit(Omission::HiddenQueues(
-                "BullMQ queues were not searched, because they do not support the `priority` filter.".to_owned(),
-            ));
-        }
-        listing
+        Listing::new(backend, queue, "job", pages).failing_if_empty(self.search.invalid.clone())
     }
 
     /// Returns what matched in a listed job.
@@ -167,9 +145,6 @@ impl JobMatcher {
 
 impl JobSearch for JobMatcher {
     fn decide(&self, job: &Job) -> Option<bool> {
-        if self.unsearchable.contains(&job.queue) {
-            return Some(false);
-        }
         let Search { filter, now, names, .. } = &self.search;
         filter.decide(&remote::job_facts(job, label(names, &job.queue, &job.queue.id()), *now))
     }

@@ -61,6 +61,21 @@ pub fn values(detail: &mut JobDetail) -> impl Iterator<Item = &mut Content> {
     [&mut job.data, options].into_iter().chain(&mut job.error).chain(result).chain(progress).chain(errors)
 }
 
+/// The jobs of one queue in one state, from one end.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct ListId {
+    pub queue: String,
+    pub state: JobState,
+    pub is_oldest_first: bool,
+}
+
+impl ListId {
+    /// Starts with the oldest job, or with the newest if the jobs have finished.
+    pub fn new(queue: String, state: JobState) -> ListId {
+        ListId { queue, state, is_oldest_first: state.is_unfinished() }
+    }
+}
+
 /// The first jobs of a list that has large ones.
 #[derive(Clone, Default)]
 pub struct ListStart {
@@ -77,9 +92,9 @@ pub struct Cache {
     pub hidden_queues_note: Option<String>,
     /// By job ID, which is unique on a server. Only jobs that were read by their ID have details.
     jobs: HashMap<String, (Row, Option<JobDetail>)>,
-    lists: HashMap<(String, JobState), ListStart>,
+    lists: HashMap<ListId, ListStart>,
     /// How many jobs at the start of a list were all small.
-    small_rows: HashMap<(String, JobState), (u64, Instant)>,
+    small_rows: HashMap<ListId, (u64, Instant)>,
     schedules: Option<(Vec<Schedule>, Instant)>,
     /// Bytes stored since the cache last started over.
     bytes: usize,
@@ -119,22 +134,22 @@ impl Cache {
     }
 
     /// Returns the start of a list, unless all of its jobs have expired.
-    pub fn list(&self, queue: &str, state: JobState) -> Option<ListStart> {
-        self.lists.get(&(queue.to_owned(), state)).filter(|list| list.ids.iter().any(|id| self.has(id))).cloned()
+    pub fn list(&self, id: &ListId) -> Option<ListStart> {
+        self.lists.get(id).filter(|list| list.ids.iter().any(|job| self.has(job))).cloned()
     }
 
-    pub fn set_list(&mut self, queue: &str, state: JobState, list: ListStart) {
-        self.small_rows.remove(&(queue.to_owned(), state));
-        self.lists.insert((queue.to_owned(), state), list);
+    pub fn set_list(&mut self, id: &ListId, list: ListStart) {
+        self.small_rows.remove(id);
+        self.lists.insert(id.clone(), list);
     }
 
-    pub fn small_rows(&self, queue: &str, state: JobState) -> u64 {
-        let found = self.small_rows.get(&(queue.to_owned(), state));
+    pub fn small_rows(&self, id: &ListId) -> u64 {
+        let found = self.small_rows.get(id);
         found.filter(|(_, read_at)| read_at.elapsed() < CACHE_MAX_AGE).map_or(0, |(rows, _)| *rows)
     }
 
-    pub fn set_small_rows(&mut self, queue: &str, state: JobState, rows: u64) {
-        self.small_rows.insert((queue.to_owned(), state), (rows, Instant::now()));
+    pub fn set_small_rows(&mut self, id: &ListId, rows: u64) {
+        self.small_rows.insert(id.clone(), (rows, Instant::now()));
     }
 
     pub fn schedules(&self) -> Option<Vec<Schedule>> {

@@ -6,7 +6,7 @@
 //! If a list contains jobs that are waiting for children or are still in bunqueue's write buffer, bunqueue rereads the list from the
 //! beginning for every page.
 
-use crate::cache::{ListStart, Row};
+use crate::cache::{ListId, ListStart, Row};
 use crate::{Client, parse};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Error, JobState};
@@ -28,8 +28,7 @@ const COUNTS_MAX_AGE: Duration = Duration::from_secs(10);
 /// A cursor over the jobs of one queue in one state.
 pub struct JobList {
     client: Client,
-    queue: String,
-    state: JobState,
+    id: ListId,
     offset: u64,
     size: PageSize,
     is_at_end: bool,
@@ -62,8 +61,7 @@ impl JobList {
     pub fn new(client: Client, queue: String, state: JobState, uses_cache: bool) -> JobList {
         JobList {
             client,
-            queue,
-            state,
+            id: ListId::new(queue, state),
             offset: 0,
             size: PageSize::new(PAGE_ROWS_MAX),
             is_at_end: false,
@@ -74,6 +72,11 @@ impl JobList {
             unstored: Vec::new(),
             has_large_rows: false,
         }
+    }
+
+    /// Chooses the end to start from. Both servers sort a list by the time of the add.
+    pub fn set_oldest_first(&mut self, is_oldest_first: bool) {
+        self.id.is_oldest_first = is_oldest_first;
     }
 
     pub fn is_at_end(&self) -> bool {
@@ -98,12 +101,12 @@ impl JobList {
     }
 
     async fn load_cache(&mut self) -> Result<(), Error> {
-        let previous = self.client.cache().list(&self.queue, self.state);
+        let previous = self.client.cache().list(&self.id);
         let Some(previous) = previous else {
-            self.size.expect_small(self.client.cache().small_rows(&self.queue, self.state));
+            self.size.expect_small(self.client.cache().small_rows(&self.id));
             return Ok(());
         };
-        let counts = self.client.job_counts(&self.queue).await?;
+        let counts = self.client.job_counts(&self.id.queue).await?;
         let trusted = previous.counts.filter(|(before, at)| *before == counts && at.elapsed() < COUNTS_MAX_AGE);
         self.size.slow_down(previous.ids.len() as u64);
         let unchanged_rows = if trusted.is_some() { previous.confirmed } else { 0 };
@@ -132,7 +135,7 @@ impl JobList {
                 }
                 break;
             }
-            let row = self.client.unchanged_row(id).await?.filter(|row| row.job.queue.name == self.queue);
+            let row = self.client.unchanged_row(id).await?.filter(|row| row.job.queue.name == self.id.queue);
             match row {
                 Some(row) => self.cached.run.push(row),
                 None => self.cached.unchanged_rows = 0,
@@ -141,7 +144,7 @@ impl JobList {
         }
         let Some(last) = self.cached.run.len().checked_sub(1) else { return Ok(None) };
         if self.offset as usize + last >= self.cached.unchanged_rows {
-            let request = request(&self.queue, self.state, self.offset + last as u64, 1);
+            let request = page_request(&self.id, self.offset + last as u64, 1);
             let found = parse::rows(&self.client.connection.query(request).await?["jobs"], Row::new)?.pop();
             let Some(found) = found.filter(|found| found.job.id == self.cached.run[last].job.id) else {
                 self.cached.is_behind = true;
@@ -155,7 +158,7 @@ impl JobList {
     }
 
     async fn download(&mut self) -> Result<Vec<Row>, Error> {
-        let request = |limit| request(&self.queue, self.state, self.offset, limit);
+        let request = |limit| page_request(&self.id, self.offset, limit);
         let page = self.client.connection.query_page(&mut self.size, request).await?;
         let rows = parse::rows(&page.response["jobs"], Row::new)?;
         self.is_at_end = (rows.len() as u64) < page.limit;
@@ -192,16 +195,19 @@ impl JobList {
                 let ahead = self.cached.run.iter().map(|row| &row.job.id).chain(&self.cached.unchecked);
                 list.ids.extend(ahead.take(CACHED_ROWS_MAX - list.confirmed).cloned());
             }
-            cache.set_list(&self.queue, self.state, list);
+            cache.set_list(&self.id, list);
         } else if self.offset > 0 {
-            cache.set_small_rows(&self.queue, self.state, self.offset);
+            cache.set_small_rows(&self.id, self.offset);
         }
     }
 }
 
 pub(crate) fn request(queue: &str, state: JobState, offset: u64, limit: u64) -> Value {
+    page_request(&ListId::new(queue.to_owned(), state), offset, limit)
+}
+
+fn page_request(ListId { queue, state, is_oldest_first }: &ListId, offset: u64, limit: u64) -> Value {
     // While a queue is paused, its ready jobs are listed as `paused`.
-    let states = if state == JobState::Waiting { json!(["waiting", "paused"]) } else { json!([state.as_str()]) };
-    let is_oldest_first = !matches!(state, JobState::Failed | JobState::Completed);
+    let states = if *state == JobState::Waiting { json!(["waiting", "paused"]) } else { json!([state.as_str()]) };
     json!({ "cmd": "GetJobs", "queue": queue, "state": states, "offset": offset, "limit": limit, "asc": is_oldest_first })
 }

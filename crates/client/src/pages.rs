@@ -46,6 +46,9 @@ impl Pages<Job> for JobPages {
             self.list = lists
                 .pop_front()
                 .map(|(queue, state)| JobList::new(self.client.clone(), queue.name, state, uses_cache));
+            if let Some((list, order)) = self.list.as_mut().zip(self.query.order) {
+                list.set_oldest_first(order.is_oldest_first);
+            }
         }
         let Some(list) = &mut self.list else { return Ok(None) };
         let mut rows = list.next().await?;
@@ -59,7 +62,7 @@ impl Pages<Job> for JobPages {
     }
 
     fn omissions(&self) -> Vec<Omission> {
-        Vec::new()
+        Vec::from_iter(self.query.order.is_some_and(|order| order.is_by_finish).then_some(Omission::ExactOrder))
     }
 }
 

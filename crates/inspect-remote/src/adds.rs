@@ -7,6 +7,7 @@ use crate::local::broker_down;
 use crate::log::superseded;
 use crate::origin::Origin;
 use crate::replay;
+use crate::ticks::{self, Ticks};
 use onceover_backend::job_options::long_name;
 use onceover_backend::{Add, Backend, Capability, Content, Decision, JobState, Key, KeyKind, QueueSystem, StuckReason};
 use onceover_broker::observe::add_log::AddEntry;
@@ -42,6 +43,9 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
     let (mut counts, mut rows, mut next) = (AddCounts::default(), Vec::new(), None);
     let (mut total, mut newer, mut unsearched) = (0, 0, 0);
     let now = cache.now();
+    let within = query.within.map(|seq| cache.log.get(seq).and_then(ticks::series));
+    let groups_ticks = query.group_ticks && within.is_none() && filter.is_empty() && query.chip == AddsChip::All;
+    let ticks = if groups_ticks { Ticks::count(cache.log.before(u64::MAX)) } else { Ticks::default() };
     for (seq, add) in cache.log.before(u64::MAX) {
         let count = |chip| if is_in(add, chip) { add.count } else { 0 };
         counts.all += add.count;
@@ -50,6 +54,9 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
         counts.data_differs += count(AddsChip::DataDiffers);
         counts.may_run_twice += count(AddsChip::MayRunTwice);
         counts.late += count(AddsChip::Late);
+        if ticks.hides(seq, add) || within.is_some_and(|series| series.is_none() || series != ticks::series(add)) {
+            continue;
+        }
         let matches = if is_in(add, query.chip) {
             filter.decide(&cache.add_facts(seq, add, &add.queue.id(), now))
         } else {
@@ -65,7 +72,7 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
             continue;
         }
         match rows.len() < limit {
-            true => rows.push(cache.logged_row(seq, add)),
+            true => rows.push(AddRow { group: ticks.group(seq, add), ..cache.logged_row(seq, add) }),
             false => next = next.or_else(|| rows.last().map(|row: &AddRow| row.seq.to_string())),
         }
     }
@@ -79,7 +86,7 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
         newest_seq: cache.log.newest_seq(),
         newer,
         total,
-        hidden: (cache.log.len() as u64).saturating_sub(total),
+        hidden: if groups_ticks { 0 } else { (cache.log.len() as u64).saturating_sub(total) },
         counts,
         note: undecided_note(unsearched, "add"),
         gap: connection.backend.capabilities().reason(Capability::PastAdds).map(str::to_owned),

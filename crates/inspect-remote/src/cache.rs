@@ -126,6 +126,7 @@ pub struct Cache {
     pub refreshes: crate::refresh_budget::RefreshBudget,
     pub first_read: FirstRead,
     pub other_libraries: onceover_backend::other_libraries::Libraries,
+    pub manual_runs: crate::manual_runs::ManualRuns,
     outage: Option<Outage>,
     pub keys: KeyTable,
     /// Kept only on the local server, as are the libraries.

@@ -225,7 +225,11 @@ impl Connection {
             QueueAction::RemoveJob { id } => ui::jobs::apply_one(self, plan, Action::Remove, id).await?,
             QueueAction::ReturnJob { id } => requeue::apply(self, plan, id).await?,
             QueueAction::RemoveFlow { id } => ui::flows::remove(self, plan, id).await?,
-            QueueAction::RunSchedule(schedule) => run_schedule::apply(self, plan, schedule).await?,
+            QueueAction::RunSchedule(schedule) => {
+                let result = run_schedule::apply(self, plan, schedule.clone()).await?;
+                self.record_manual_run(schedule, &result);
+                result
+            }
             QueueAction::BulkJobs { action: Action::Return, .. } => {
                 return Err(bad_request("action: must be retry, remove or promote"));
             }

@@ -222,6 +222,7 @@ async fn sample(connection: &Connection, queue: Option<&str>) -> Result<Arc<Samp
                 states: vec![state],
                 search: None,
                 skip_data: true,
+                order: None,
             });
             while jobs.len() < target
                 && let Some(batch) = pages.next().await?

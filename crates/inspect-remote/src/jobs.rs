@@ -2,19 +2,21 @@
 
 use crate::cache::Cache;
 use crate::connection::Connection;
+use crate::job_order::{Merged, Part, rank};
 use onceover_backend::{
     Backend, Instant, Job, JobState, JobsQuery as BackendQuery, Key, KeyKind, LARGE_BYTES, Omission, Pages, Queue,
 };
-use onceover_explain::api::request::{JobsQuery, JobsSort};
+use onceover_explain::api::request::JobsQuery;
 use onceover_explain::api::view::{ApiError, ApiErrorCode, JobCounts, JobKey, JobRow, JobsPage, SearchMatch};
 use onceover_explain::query::filter::Filter;
-use onceover_explain::query::limits::{PAGE_ROWS_MAX, REMOTE_ROW_BYTES_MAX, REMOTE_SORTED_JOBS_MAX, SEARCH_TIME_MAX};
+use onceover_explain::query::limits::{
+    PAGE_ROWS_MAX, REMOTE_ROW_BYTES_MAX, REMOTE_SHORT_LIST_MAX, REMOTE_SORTED_PARTS_MAX, SEARCH_TIME_MAX,
+};
 use onceover_explain::rows::job::{Field, JobFacts, add_to_counts, count_in_state, progress_label};
 use onceover_explain::rows::remote::{job_facts, strategy, ttl_ms};
-use onceover_explain::text::content::{incomplete_note, text_or_size};
+use onceover_explain::text::content::{incomplete_note, omission_note, text_or_size};
 use onceover_explain::text::words::{backend_state_view, count};
 use serde_json::Value;
-use std::cmp::Reverse;
 use std::time::Duration;
 
 /// How long results are reused. Filtered searches are more expensive, so they are kept longer.
@@ -22,12 +24,17 @@ const LIST_MAX_AGE: Duration = Duration::from_secs(1);
 const SEARCH_MAX_AGE: Duration = Duration::from_secs(10);
 /// How long a list without a filter is read before an empty page is returned, or a page that is shorter than before the refresh.
 const LIST_TIME_MAX: Duration = Duration::from_secs(3);
+/// How long a list stays unsorted after sorting has not found its first row within [`LIST_TIME_MAX`].
+const UNSORTED_TIME: Duration = Duration::from_secs(60);
 /// Searches that are kept for their next pages.
 const SEARCHES_MAX: usize = 4;
 
 /// The results of a query so far, and the cursor for the rest.
 pub struct Search {
+    /// Has a `sort` only if the rows are read in that order.
     base_query: JobsQuery,
+    /// When sorting this list last took too long.
+    sort_abandoned_at: Option<Instant>,
     started: Instant,
     /// When the last request ran out of time before its page was full.
     pub interrupted_at: Option<Instant>,
@@ -45,6 +52,12 @@ pub struct Search {
     rest: Option<Box<dyn Pages<Job>>>,
 }
 
+impl Search {
+    fn is_sorted(&self) -> bool {
+        self.base_query.sort.is_some() && self.sort_abandoned_at.is_none()
+    }
+}
+
 /// Returns a page of jobs, which may be short if the search runs out of time.
 pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage, ApiError> {
     let bad = |_| ApiError::new(ApiErrorCode::BadRequest, "after: invalid cursor for this list");
@@ -52,10 +65,10 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
     let limit = (query.limit as usize).min(PAGE_ROWS_MAX);
     let filter = parse_filter(query)?;
     let mut search = search(connection, query, &filter);
-    let started = Instant::now();
+    let mut started = Instant::now();
     search.interrupted_at = None;
-    let sorts = query.sort.is_some() && connection.cache().listed_jobs(query) <= REMOTE_SORTED_JOBS_MAX as u64;
-    let wanted = (from + limit).max(if sorts { REMOTE_SORTED_JOBS_MAX } else { 0 });
+    let sorts = query.sort.is_some() && connection.cache().listed_jobs(query) <= REMOTE_SHORT_LIST_MAX as u64;
+    let wanted = (from + limit).max(if sorts { REMOTE_SHORT_LIST_MAX } else { 0 });
     while search.rows.len() <= wanted && (limit > 0 || !filter.is_empty()) {
         let Some(rest) = &mut search.rest else { break };
         let batch = rest.next().await?;
@@ -80,9 +93,17 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
             }
         }
         drop(cache);
+        if search.is_sorted() && search.scanned == 0 {
+            if !connection.origin.is_local() && started.elapsed() >= LIST_TIME_MAX {
+                started = Instant::now();
+                search.sort_abandoned_at = Some(started);
+                search.rest = Some(connection.backend.jobs(backend_query(connection, query, &filter)));
+            }
+            continue;
+        }
         let awaits_rows = filter.is_empty() && search.rows.len() < search.previous_rows.max(from + 1);
         // A short local list is always read to its end, however busy the machine is.
-        let may_stop = !connection.origin.is_local() || search.scanned > REMOTE_SORTED_JOBS_MAX as u64;
+        let may_stop = !connection.origin.is_local() || search.scanned > REMOTE_SHORT_LIST_MAX as u64;
         if may_stop && started.elapsed() >= if awaits_rows || sorts { LIST_TIME_MAX } else { SEARCH_TIME_MAX } {
             search.interrupted_at = (search.rows.len() <= wanted).then(Instant::now);
             break;
@@ -98,7 +119,8 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
 
 /// Parses a filter, and rejects the fields that remote job lists lack.
 pub fn parse_filter(query: &JobsQuery) -> Result<Filter<Field>, ApiError> {
-    onceover_explain::rows::job::parse_filter(query)?.refuse_unreported(&[Field::Priority, Field::Reason])
+    onceover_explain::rows::job::parse_filter(query)?
+        .refuse(&[Field::Reason], "this field is available only for the local broker's bunqueue queues.")
 }
 
 /// Explains which jobs a search left out. `unsearched` counts those that the filter could not decide.
@@ -109,7 +131,12 @@ pub fn missing_jobs_note(omissions: &[Omission], unsearched: u64) -> Option<Stri
 
 /// Resumes a recent search for the same query, or starts a new one.
 fn search(connection: &Connection, query: &JobsQuery, filter: &Filter<Field>) -> Search {
-    let base_query = JobsQuery { sort: None, reverse: false, after: None, limit: 0, ..query.clone() };
+    let is_local = connection.origin.is_local();
+    let parts =
+        connection.cache().sorted_parts(query).filter(|parts| is_local || parts.len() <= REMOTE_SORTED_PARTS_MAX);
+    let sort = parts.as_ref().and(query.sort);
+    let base_query =
+        JobsQuery { sort, reverse: query.reverse && sort.is_some(), after: None, limit: 0, ..query.clone() };
     let is_recent = |search: &Search| match search.interrupted_at {
         _ if !filter.is_empty() => search.started.elapsed() < SEARCH_MAX_AGE,
         // On a slow connection, a list that started over would never fill its page.
@@ -126,8 +153,17 @@ fn search(connection: &Connection, query: &JobsQuery, filter: &Filter<Field>) ->
     if let Some(found) = previous.filter(|found| is_current(&searches[*found])) {
         return searches.remove(found);
     }
-    let rest = connection.backend.jobs(backend_query(connection, query, filter));
+    let sort_abandoned_at =
+        previous.and_then(|found| searches[found].sort_abandoned_at).filter(|at| at.elapsed() < UNSORTED_TIME);
+    let selection = backend_query(connection, query, filter);
+    let rest: Box<dyn Pages<Job>> = match parts.zip(sort) {
+        Some((parts, sort)) if sort_abandoned_at.is_none() => {
+            Box::new(Merged::new(&connection.backend, &selection, parts, sort, query.reverse, is_local))
+        }
+        _ => connection.backend.jobs(selection),
+    };
     Search {
+        sort_abandoned_at,
         base_query,
         started: Instant::now(),
         interrupted_at: None,
@@ -148,6 +184,7 @@ pub fn backend_query(connection: &Connection, query: &JobsQuery, filter: &Filter
         with_options: false,
         data_bytes_max: None,
         removed: false,
+        order: None,
         queue: query.queue.as_ref().map(|queue| connection.cache().names.qualified(queue)),
         states: JobState::LISTED.into_iter().filter(is_selected).collect(),
         search: None,
@@ -177,19 +214,21 @@ impl Cache {
         query.state.map_or(counts.all, |state| count_in_state(&counts, state))
     }
 
-    /// Sorts jobs as the local broker does.
-    fn sort_jobs<T>(&self, rows: &mut [(&Job, T)], sort: JobsSort, reverse: bool) {
-        rows.sort_by_cached_key(|&(job, _)| {
-            let state =
-                JobState::LISTED.iter().position(|state| *state == job.state).filter(|_| sort == JobsSort::State);
-            let queue = (sort == JobsSort::Queue).then(|| job.queue.id());
-            let failed_at = job.finished_at.filter(|_| sort == JobsSort::Failed && job.state == JobState::Failed);
-            // Of two numeric IDs, the longer one is newer.
-            (state, queue, Reverse((failed_at.or(job.added_at), job.id.len(), &job.id)))
-        });
-        if reverse {
-            rows.reverse();
+    /// Returns the parts from which a long list is merged. Returns `None` for a short list, or if the parts are unknown.
+    fn sorted_parts(&self, query: &JobsQuery) -> Option<Vec<Part>> {
+        if self.listed_jobs(query) <= REMOTE_SHORT_LIST_MAX as u64 || self.lacks_job_counts(query.queue.as_deref()) {
+            return None;
         }
+        let selected = query.queue.as_ref().and_then(|queue| self.names.find(queue));
+        let mut parts = Vec::new();
+        for queue in self.queues.values().filter(|queue| selected.is_none_or(|name| *name == queue.name)) {
+            for (&state, &jobs) in &queue.counts {
+                if jobs > 0 && query.state.is_none_or(|selected| selected == backend_state_view(state)) {
+                    parts.push(Part { queue: queue.name.clone(), state, jobs });
+                }
+            }
+        }
+        Some(parts)
     }
 
     /// Returns whether [`Cache::job_counts`] lacks a queue or one of its states.
@@ -218,9 +257,14 @@ impl Cache {
         let found = search.rows.len() as u64;
         let total = if filter.is_empty() { available.max(if counts_unknown { found } else { 0 }) } else { found };
         let mut rows: Vec<_> = search.rows.iter().zip(&search.found).collect();
-        let can_sort = is_complete && available.max(found) <= REMOTE_SORTED_JOBS_MAX as u64;
-        if let Some(sort) = query.sort.filter(|_| can_sort) {
-            self.sort_jobs(&mut rows, sort, query.reverse);
+        let can_sort = is_complete && available.max(found) <= REMOTE_SHORT_LIST_MAX as u64;
+        if let Some(sort) = query.sort
+            && can_sort
+        {
+            rows.sort_by_cached_key(|(job, _)| rank(job, sort));
+            if query.reverse {
+                rows.reverse();
+            }
         }
         let rows = rows.into_iter().skip(page.start).take(page.len());
         let row = |(job, found): (&Job, &Option<SearchMatch>)| JobRow {
@@ -234,19 +278,23 @@ impl Cache {
         let is_stopped = !is_complete && is_short;
         let progress = is_stopped
             .then(|| format!("Searched {} of {} jobs.", count(search.scanned.min(available)), count(available)));
-        let missing = missing_jobs_note(&search.omissions, search.unsearched);
+        let (order, omissions): (Vec<_>, Vec<_>) =
+            search.omissions.iter().cloned().partition(|omission| *omission == Omission::ExactOrder);
+        let missing = missing_jobs_note(&omissions, search.unsearched);
         let counted = is_counted_by_server || (is_complete && missing.is_none());
         let notes = progress.into_iter().chain(missing);
-        JobsPage { removed: None,
+        JobsPage {
+            removed: None,
             revision: self.revision,
             now: self.now(),
             next: (!is_complete || end < search.rows.len()).then(|| end.to_string()),
             total,
             counted,
             counts_unknown,
-            unsorted: (query.sort.is_some() && !can_sort).then(|| {
-                format!("This server cannot sort jobs. Onceover sorts a queue or tab once it has read all its jobs, up to {REMOTE_SORTED_JOBS_MAX}.")
+            unsorted: (query.sort.is_some() && !can_sort && !search.is_sorted()).then(|| {
+                "These jobs are not sorted, because that would take too long. Select a queue or a state.".to_owned()
             }),
+            roughly_sorted: order.first().map(|omission| omission_note(omission, "job")),
             hidden: self.job_counts(None).all.saturating_sub(total),
             counts,
             note: notes.reduce(|first, second| format!("{first} {second}")),

@@ -18,7 +18,7 @@ use onceover_explain::rows::names::Ids;
 use onceover_explain::text::content::incomplete_note;
 use onceover_explain::text::queue::schedule_note;
 use onceover_explain::text::queue_health::status_row;
-use onceover_explain::text::schedule::describe;
+use onceover_explain::text::schedule::{describe, describe_pattern};
 use std::cmp::Reverse;
 
 /// Schedules that are read per request.
@@ -119,6 +119,7 @@ pub async fn schedules(connection: &Connection, query: SchedulesQuery) -> Result
     let all = schedules.len() as u64;
     let mut rows: Vec<ScheduleRow> =
         schedules.iter().map(|schedule| schedule_row(connection.origin.ids(), schedule)).collect();
+    rows.iter_mut().for_each(|row| cache.manual_runs.show_in(row));
     rows.retain(|row| [&row.name, &row.job_name, &row.queue].iter().any(|text| word.is_in(text.as_bytes())));
     match query.sort {
         SchedulesSort::Name => rows.sort_by(|a, b| a.name.cmp(&b.name)),
@@ -177,7 +178,10 @@ fn schedule_row(ids: Ids, schedule: &Schedule) -> ScheduleRow {
         queue: ids.queue(&schedule.queue).into_owned(),
         job_name: schedule.name.clone().unwrap_or_default(),
         pattern: schedule.pattern.clone(),
-        words: every.map_or_else(String::new, |every| describe(&Timing::Every(Millis(every)))),
+        words: match &schedule.pattern {
+            Some(pattern) => describe_pattern(pattern).unwrap_or_default(),
+            None => every.map_or_else(String::new, |every| describe(&Timing::Every(Millis(every)))),
+        },
         zone: schedule.time_zone.clone().unwrap_or_default(),
         next_run: schedule.next_at.unwrap_or(i64::MAX),
         finished: schedule.next_at.is_none() || schedule.state == ScheduleState::Finished,

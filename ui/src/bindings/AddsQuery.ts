@@ -20,7 +20,7 @@ since: number | null,
  */
 grouped: boolean, 
 /**
- * Without `grouped`, a filter or a chip, combines all ticks of a BullMQ or Bull schedule into the row of the newest.
+ * Without `grouped`, a filter or a chip, combines all ticks of a schedule into the row of the newest.
  */
 groupTicks?: boolean, 
 /**

@@ -36,6 +36,10 @@ countsUnknown?: boolean,
  */
 unsorted?: string, 
 /**
+ * Explains why the jobs are only roughly in the requested order.
+ */
+roughlySorted?: string, 
+/**
  * The number of removed jobs that the add log has for the selected queue or for all queues, if the query asks for it.
  */
 removed?: number, };

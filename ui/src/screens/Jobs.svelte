@@ -33,7 +33,7 @@
   import { Pager } from '../lib/pager.svelte';
   import { queueLabel } from '../lib/queueId';
   import { exactlyOf, plainId, route, setParams } from '../lib/route.svelte';
-  import type { Column } from '../lib/table';
+  import { KEY_WIDTH_MAX, type Column } from '../lib/table';
   import { lineCount, monoWidth, textWidth } from '../lib/textWidth';
   import { REASONS } from '../lib/words';
   import QueueStrip from '../queues/QueueStrip.svelte';
@@ -61,7 +61,7 @@
       label: 'Key',
       width: 90,
       fit: (row) => (row.key ? monoWidth(row.key.key) + ICON_PX : 0),
-      max: 260,
+      max: KEY_WIDTH_MAX,
       sparse: true,
       grow: 0.6,
       drop: 4,
@@ -261,7 +261,7 @@
   counted={pager.last?.counted ?? true}
   describe={byState}
   {sortDefault}
-  gap={unsorted}
+  gap={unsorted ?? pager.last?.roughlySorted}
   primary={jobState === 'failed' ? retryAll : undefined}
   toggle={{
     id: PROCESSING,

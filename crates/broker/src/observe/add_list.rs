@@ -130,6 +130,9 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
             if let Some(rounded) = record.add.rounded() {
                 row["roundedField"] = rounded.field.as_str().into();
             }
+            if let Some((_, schedule, _)) = entry.tick_of() {
+                row["schedule"] = schedule.into();
+            }
             if let Some(fault) = record.add.fault() {
                 row["fault"] = fault.as_str().into();
             }

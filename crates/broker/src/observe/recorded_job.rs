@@ -44,6 +44,7 @@ impl AddEntry {
             name: scripted_name.unwrap_or_else(|| self.name().unwrap_or_default().to_owned()),
             key: self.key().map(str::to_owned),
             state: record.state,
+            priority: self.priority(),
             added_at: self.at().0,
             finished_at: record.finished_at,
             removed_at: record.removed_at,
@@ -56,6 +57,16 @@ impl AddEntry {
             runs: record.runs.iter().map(|run| run.labeled(Worker::label)).collect(),
             omitted_runs: record.omitted_runs,
         })
+    }
+
+    /// Returns the priority that the add asked for. This parses the options of a BullMQ or Bull add.
+    #[must_use]
+    pub fn priority(&self) -> Option<i64> {
+        if let Some(record) = self.decided() {
+            return Some(record.add.spec.priority.into());
+        }
+        let options: serde_json::Value = self.scripted()?.options_json().text()?.parse().ok()?;
+        Some(options["priority"].as_i64().unwrap_or(0))
     }
 
     fn data_json(&self) -> Content {

@@ -1,6 +1,6 @@
-//! Counts the ticks of each BullMQ or Bull schedule, so that a list can show them as one row. A tick is an add that created a run's job.
+//! Counts the ticks of each schedule, so that a list can show them as one row. A tick is the add of a scheduled run.
 
-use crate::observe::add_log::{AddEntry, AddLog};
+use crate::observe::add_log::{AddEntry, AddLog, AddSource};
 use hashbrown::{DefaultHashBuilder, HashMap};
 use onceover_engine::model::key::DecisionCode;
 use std::hash::BuildHasher;
@@ -12,7 +12,7 @@ pub struct Ticks {
     pub count: u64,
 }
 
-/// Stores [`Ticks`] by the seeded 64-bit hash of a schedule's queue and name.
+/// Stores [`Ticks`] by the seeded 64-bit hash of [`AddEntry::tick_of`].
 #[derive(Debug, Default)]
 pub(crate) struct TickIndex {
     by_schedule: HashMap<u64, Ticks>,
@@ -45,13 +45,20 @@ impl TickIndex {
 }
 
 impl AddEntry {
-    /// Returns a tick's queue, and the part of its job ID that all ticks of the schedule share.
+    /// Returns what the ticks in one row share: the queue, the schedule and the decision. For BullMQ and Bull, the schedule is a part
+    /// of the job ID.
     #[must_use]
     #[inline]
-    pub fn tick_of(&self) -> Option<(&str, &str)> {
+    pub fn tick_of(&self) -> Option<(&str, &str, &str)> {
+        if let Some(record) = self.decided() {
+            let spec = &record.add.spec;
+            let schedule = spec.rare.as_ref()?.schedule.as_deref()?;
+            return matches!(self.source, AddSource::Broker)
+                .then(|| (&*spec.queue, schedule, record.decision.code.as_str()));
+        }
         let add = self.scripted().filter(|add| add.decision == Some(DecisionCode::Created))?;
         let (schedule, _) = add.job.as_deref()?.strip_prefix("repeat:")?.rsplit_once(':')?;
-        Some((&add.queue, schedule))
+        Some((&add.queue, schedule, DecisionCode::Created.as_str()))
     }
 }
 

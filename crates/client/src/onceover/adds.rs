@@ -135,6 +135,7 @@ pub(super) fn parse_add(row: &Value) -> Option<Add> {
         // An older broker explains only invalid adds.
         explanation: parse::string(&row["why"]).or_else(|| parse::string(&row["error"])),
         missing_rule_field: parse::string(&row["missingRuleField"]),
+        schedule: parse::string(&row["schedule"]),
         rounded_field: parse::string(&row["roundedField"]),
         is_payload_discarded: row["payloadDiscarded"] == true,
         existing_state: serde_json::from_value(row["ownerState"].clone()).ok(),

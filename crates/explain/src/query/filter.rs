@@ -167,6 +167,10 @@ impl<F: Copy + PartialEq + 'static> Filter<F> {
         })
     }
 
+    pub fn uses(&self, field: F) -> bool {
+        self.terms.iter().any(|term| term.condition.field() == Some(field))
+    }
+
     /// Fails if the filter uses one of these fields, which a remote server does not report.
     pub fn refuse_unreported(self, unreported: &[F]) -> Result<Filter<F>, ApiError> {
         self.refuse(unreported, "this field is available only on the local broker.")

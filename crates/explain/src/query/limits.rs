@@ -75,8 +75,12 @@ pub const REMOTE_ADDS_MAX: usize = 50_000;
 pub const REMOTE_ADD_BYTES_MAX: usize = 1_024;
 /// Bytes of payload and of error message kept per job in a remote list.
 pub const REMOTE_ROW_BYTES_MAX: usize = 1_024;
-/// Jobs in a remote list that can be sorted. Servers do not sort, so the whole list must be read.
-pub const REMOTE_SORTED_JOBS_MAX: usize = 500;
+/// Jobs in a remote list that is sorted by reading all its rows.
+pub const REMOTE_SHORT_LIST_MAX: usize = 500;
+/// Timestamps that are read to sort a longer list. Beyond that, the order can be approximate.
+pub const REMOTE_SORTED_JOBS_MAX: usize = 5_000;
+/// Pairs of a queue and a state that such a list can be merged from. Each costs several round trips.
+pub const REMOTE_SORTED_PARTS_MAX: usize = 60;
 /// Keys or jobs refreshed or changed in one backend call.
 pub const REMOTE_BATCH_SIZE: usize = 100;
 /// Time spent polling a backend per request, so that the response is not delayed for long.

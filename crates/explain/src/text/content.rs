@@ -62,6 +62,7 @@ pub fn omission_note(omission: &Omission, noun: &str) -> String {
             example = visible(names.first().map_or("", String::as_str)),
         ),
         Omission::LogGaps(gaps) => gaps_note(gaps).unwrap_or_default(),
+        Omission::ExactOrder => format!("The order is approximate, because this server cannot sort so many {noun}s."),
         Omission::Outdated => "It was read from a replica whose data may be out of date.".to_owned(),
         Omission::WrongType { name, found } => format!(
             "Skipped the Redis key `{}`, which has the wrong type{}. A job ID or queue name may collide with that name.",

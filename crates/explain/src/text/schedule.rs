@@ -3,7 +3,7 @@
 use crate::text::words::{join_list, period};
 use onceover_engine::model::schedule::Timing;
 use onceover_engine::time::Millis;
-use onceover_engine::time::calendar::FieldValues;
+use onceover_engine::time::calendar::{FieldValues, Pattern};
 
 const MONTHS: [&str; 12] = [
     "January",
@@ -29,6 +29,19 @@ pub fn describe(timing: &Timing) -> String {
         Timing::Every(interval) => format!("Every {}", period(*interval)),
         Timing::Calendar(pattern) => describe_cron(&pattern.values()),
     }
+}
+
+/// Describes a pattern of BullMQ, Bull or a remote broker. Returns `None` for an extension such as `L` or `#`, and if the libraries
+/// disagree about the meaning.
+pub fn describe_pattern(text: &str) -> Option<String> {
+    let cron = Pattern::parse(&text.replace('?', "*"), None).ok()?.values();
+    // Some versions treat a field that lists every day as `*`, so that only the other field decides.
+    if let (Some(days), Some(weekdays)) = (&cron.days, &cron.weekdays)
+        && (days.len() >= 28 || weekdays.len() == 7)
+    {
+        return None;
+    }
+    Some(describe_cron(&cron))
 }
 
 fn describe_cron(cron: &FieldValues) -> String {

@@ -1,7 +1,6 @@
 //! Descriptions of intervals and cron patterns.
 
 use super::*;
-use onceover_engine::time::calendar::Pattern;
 
 fn check(table: &[(&str, &str)]) {
     for (pattern, text) in table {
@@ -89,4 +88,12 @@ fn shortcuts() {
         ("@monthly", "At 00:00 on the 1st of each month"),
         ("@yearly", "At 00:00 on the 1st of January"),
     ]);
+}
+
+#[test]
+fn another_librarys_pattern_is_described_only_if_its_meaning_is_certain() {
+    assert_eq!(describe_pattern("0 0 9 ? * MON-FRI").as_deref(), Some("Weekdays at 09:00"));
+    for pattern in ["0 0 L * *", "0 0 * * 1#2", "0 0 */1 * 1", "0 0 5 * 0-7", "RRULE:FREQ=DAILY", ""] {
+        assert_eq!(describe_pattern(pattern), None, "{pattern}");
+    }
 }

@@ -3,7 +3,7 @@
 use crate::jobs::removed::PREFIX as REMOVED_PREFIX;
 use crate::query::core_access::{execute, read_core};
 use onceover_backend::JobState;
-use onceover_broker::observe::add_log::AddLog;
+use onceover_broker::observe::add_log::{AddEntry, AddLog};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, ScheduleCommand};
 use onceover_engine::api::reply::{Reply, ScheduleReply};
@@ -12,7 +12,7 @@ use onceover_explain::api::request::{ScheduleAct, ScheduleRef, ScheduleVerb, Sch
 use onceover_explain::api::result::{Outcome, bad_request, done, not_found, refused};
 use onceover_explain::api::view::{ApiError, ChangePreview, RefusalCode, ScheduleRow, SchedulesView};
 use onceover_explain::payload::Needle;
-use onceover_explain::rows::values::qualified_id;
+use onceover_explain::rows::values::{qualified_id, split_qualified_id};
 use onceover_explain::text::schedule::describe;
 use onceover_explain::text::words::code;
 use std::collections::HashMap;
@@ -148,34 +148,48 @@ pub async fn preview_run(
 
 /// Gives each BullMQ or Bull schedule the newest run that the add log has recorded.
 pub fn add_last_runs(log: &AddLog, rows: &mut [ScheduleRow]) {
-    let mut open: HashMap<(String, String), &mut ScheduleRow> = rows
-        .iter_mut()
-        .map(|row| ((row.queue.clone(), row.job_id_stem.take().unwrap_or_else(|| row.name.clone())), row))
-        .collect();
+    let mut open: HashMap<(String, String), &mut ScheduleRow> = HashMap::new();
+    for row in rows {
+        // Only a manual run has a job at this point.
+        let Some((queue, id)) = row.last_job.as_deref().and_then(split_qualified_id) else {
+            open.insert((row.queue.clone(), row.job_id_stem.take().unwrap_or_else(|| row.name.clone())), row);
+            continue;
+        };
+        if let Some(entry) = log.scripted_creator(&queue, id)
+            && row.last != "deduplicated"
+        {
+            show_run(row, entry);
+        }
+    }
     for entry in log.iter() {
         if open.is_empty() {
             return;
         }
-        let Some((queue, schedule)) = entry.tick_of() else { continue };
-        let Some(record) = &entry.record else { continue };
-        let Some(run) = record.runs.first() else { continue };
+        let Some((queue, schedule, _)) = entry.tick_of() else { continue };
+        let Some(run) = entry.record.as_ref().and_then(|record| record.runs.first()) else { continue };
         let Some(row) = open.remove(&(queue.to_owned(), schedule.to_owned())) else { continue };
-        if row.last_at.is_some_and(|at| at > run.started_at + RUN_START_SLACK_MS) {
-            continue;
+        if row.last_at.is_none_or(|at| at <= run.started_at + RUN_START_SLACK_MS) {
+            show_run(row, entry);
         }
-        row.last_at = Some(run.started_at);
-        row.last_job = match record.removed_at {
-            Some(_) => Some(format!("{REMOVED_PREFIX}{}", entry.seq)),
-            None => entry.created_id().map(|id| qualified_id(queue, &id)),
-        };
-        if row.last.is_empty() {
-            row.last = match record.state {
-                JobState::Gone if record.current_run().is_some() => "running",
-                JobState::Gone => "started",
-                state => state.as_str(),
-            }
-            .to_owned();
+    }
+}
+
+/// Makes the job of an add the row's last run, if that job has started.
+fn show_run(row: &mut ScheduleRow, entry: &AddEntry) {
+    let Some(record) = &entry.record else { return };
+    let Some(run) = record.runs.first() else { return };
+    row.last_at = Some(run.started_at);
+    row.last_job = match record.removed_at {
+        Some(_) => Some(format!("{REMOVED_PREFIX}{}", entry.seq)),
+        None => entry.created_id().map(|id| qualified_id(&row.queue, &id)),
+    };
+    if row.last != "stopped" {
+        row.last = match record.state {
+            JobState::Gone if record.current_run().is_some() => "running",
+            JobState::Gone => "started",
+            state => state.as_str(),
         }
+        .to_owned();
     }
 }
 

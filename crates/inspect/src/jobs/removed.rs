@@ -118,7 +118,10 @@ impl Search {
 
     fn check(&mut self, core: &CoreView<'_>, entry: &AddEntry, budget: &Cell<usize>) {
         let edited = edited_json(entry);
-        let Some(facts) = facts(core, entry, edited.as_ref(), Some(budget)) else { return };
+        let Some(mut facts) = facts(core, entry, edited.as_ref(), Some(budget)) else { return };
+        if self.filter.uses(Field::Priority) {
+            facts.priority = entry.priority();
+        }
         if self.query.state.is_some_and(|state| state != backend_state_view(facts.state))
             || !self.filter.accepts(&facts)
         {

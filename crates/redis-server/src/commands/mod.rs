@@ -6,6 +6,7 @@ mod each;
 mod info;
 mod pubsub;
 mod scripting;
+mod timestamps;
 mod transaction;
 
 pub(crate) use dispatch::Executor;

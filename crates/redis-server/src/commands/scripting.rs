@@ -27,6 +27,9 @@ pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
     if is(args[1], "each") && state.client().is_internal() {
         return super::each::run(state, &args[2..]);
     }
+    if is(args[1], "timestamps") && state.client().is_internal() {
+        return super::timestamps::run(state, &args[2..]);
+    }
     if !is(args[1], "adds") {
         return Err(subcommand_error(state, "onceover", args, &["adds"]));
     }

@@ -29,7 +29,7 @@ pub struct AddsQuery {
     pub since: Option<u64>,
     /// Combines adds with the same queue, identity and decision within ten seconds into one row.
     pub grouped: bool,
-    /// Without `grouped`, a filter or a chip, combines all ticks of a BullMQ or Bull schedule into the row of the newest.
+    /// Without `grouped`, a filter or a chip, combines all ticks of a schedule into the row of the newest.
     #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub group_ticks: bool,
     /// Lists only the adds of this group.

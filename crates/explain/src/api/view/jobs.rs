@@ -33,6 +33,10 @@ pub struct JobsPage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub unsorted: Option<String>,
+    /// Explains why the jobs are only roughly in the requested order.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub roughly_sorted: Option<String>,
     /// The number of removed jobs that the add log has for the selected queue or for all queues, if the query asks for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
