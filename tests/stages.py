@@ -100,7 +100,7 @@ EXTENDED = [
     Stage("attach-fixes", "Changes to BullMQ and Bull queues leave the same data as the libraries do",
           files("attach", "changes paused bull_changes commands other_libraries large_clean")),
     Stage("attach-reads", "Reading BullMQ and Bull queues while real programs run, within the limits on load",
-          files("attach", "keys adds stuck reads bull large_values refreshes")),
+          files("attach", "keys adds stuck reads bull large_values refreshes details")),
     Stage("attach-verdicts", "Mixed libraries, replicas and colliding names give no false verdict, and advice works",
           files("attach", "untidy advice")),
     Stage("attach-checks", "keys, why, queues, the alerts and MCP agree on troubled and healthy queues", files("attach", "checks check_limits")),

@@ -15,7 +15,6 @@ def test_a_removed_job_can_be_found_and_replayed(page):
     expect(page.at("jobs.row")).to_have_count(3)
     page.at("jobs.row", state="failed").click()
     expect(page.at("jobs.answer")).to_contain_text("Failed, removed")
-    page.at("timeline").get_by_role("button", name="more events").click()
     expect(page.at("timeline.stack")).to_have_count(3)
     expect(page.at("jobs.retry")).to_have_count(0)
     page.at("jobs.replay").click()

@@ -144,3 +144,15 @@ def test_a_connection(redis, bullmq, stage):
     stage.at("adds.row").filter(has_text="Deduplicated").click()
     expect(stage.at("timeline.event")).to_contain_text(["Created job 1", "Job 1 started", "This add was deduplicated", "Job 1 completed"])
     expect(stage.at("timeline.notes")).to_contain_text("The payload of 2 adds is unknown")
+
+
+def test_stuck_rows_with_lost_payloads_stay_short(page, local):
+    for options, end in [({"jobId": "invoice-1"}, "fail"), ({"deduplication": {"id": "doc-7"}}, "lose")]:
+        local.ask("send", "bullmq5", "bull", end, data={"v": 1}, options=options)
+        local.ask(end, "bullmq5", "bull", end, id=local.ask("take", "bullmq5", "bull", end))
+        local.ask("send", "bullmq5", "bull", end, data={"v": 2}, options=options)
+    for text, action in [("invoice-1", "keys.removeJob"), ("doc-7", "keys.release")]:
+        page.show("keys")
+        page.at("keys.row").filter(has_text=text).click()
+        expect(page.at("keys.answer")).to_contain_text("Stuck")
+        expect_short_story(page, "keys.answer", action)

@@ -265,7 +265,7 @@ def test_duplicate_add(broker):
         same(len(wire.call("PUSHB", queue="q", jobs=[{"data": 1}] * 3)["ids"]), 3)
     same(api.labels(), [created, created, deduplicated, created, copy, created, created, created, copy, copy])
     same([row.get("fault") for row in broker.rpc({"type": "adds", "limit": 3})["rows"]], ["duplicate-add", "duplicate-add", None])
-    contains(str(broker.rpc({"type": "job", "id": response["id"]})["timeline"]), "injected fault", "duplicate-add")
+    contains(str(broker.rpc({"type": "key", "queue": "q", "key": "k"})["lastAdds"]), "injected fault", "duplicate-add")
     api.good("POST", f"/adds/{api.adds()[-1]['seq']}/replay")
     same(api.labels()[-1], created)
 
@@ -316,8 +316,8 @@ def test_redeliver(broker):
     same(api.good("POST", "/queues/q/jobs/pull", {})["job"]["attempts"], 0)
     api.good("POST", f"/jobs/{job}/ack", {"result": 7})
     same(api.good("GET", f"/jobs/{job}/result")["result"], 7)
-    timeline = broker.rpc({"type": "job", "id": job})["timeline"]
-    same([entry["label"] for entry in timeline if "redeliver" in entry["text"]], ["waiting (injected fault)"] * 2)
+    life = [span["text"] for span in broker.rpc({"type": "job", "id": job})["life"]]
+    same(life.count("Acknowledged, but redelivered by an injected fault"), 2)
 
 
 def test_stall(broker):

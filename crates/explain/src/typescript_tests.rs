@@ -229,7 +229,6 @@ const TYPES: &[Exported] = &types![
     StrategyOption,
     Text,
     TimeEntry,
-    TimelineEntry,
     WorkerAction,
     WorkerRow,
     WorkerSpec,

@@ -8,23 +8,23 @@ use crate::log::superseded;
 use crate::origin::Origin;
 use crate::replay;
 use crate::ticks::{self, Ticks};
+use onceover_actions::ui::details::add::{AddValues, OpenedAdd, Present, follows_deferral, is_deferred, warn_of_stuck};
+use onceover_actions::ui::details::job_values::text;
 use onceover_backend::job_options::long_name;
-use onceover_backend::{Add, Backend, Capability, Content, Decision, JobState, Key, KeyKind, QueueSystem, StuckReason};
+use onceover_backend::record::JobEnd;
+use onceover_backend::{Add, Backend, Capability, Content, Decision, JobState, Key, KeyKind, QueueSystem};
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_engine::model::key::DecisionCode;
 use onceover_explain::api::request::{AddsChip, AddsQuery};
 use onceover_explain::api::result::add_not_found;
 use onceover_explain::api::view::{
-    Action, ActionStatus, AddCounts, AddDetail, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Fact, Named, Text,
+    Action, ActionStatus, AddCounts, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Named,
 };
-use onceover_explain::payload;
-use onceover_explain::query::limits::{PAGE_ROWS_MAX, TEXT_BYTES_MAX};
+use onceover_explain::query::limits::PAGE_ROWS_MAX;
 use onceover_explain::rows::add::{AddFacts, build_filter};
 use onceover_explain::rows::remote::{UNREPORTED_ADD_FIELDS, add_facts, add_row};
-use onceover_explain::rows::values::payload_text;
 use onceover_explain::text::content::{text_or_size, undecided_note};
-use onceover_explain::text::decision::{Since, advice, advised_trial, script_response};
-use onceover_explain::text::key::stuck_cause;
+use onceover_explain::text::decision::{KeyChange, script_response};
 
 use onceover_explain::text::words::{chip, decision_code, is_deduplicated};
 use serde_json::Value;
@@ -32,6 +32,8 @@ use std::collections::BTreeSet;
 
 /// A job whose timestamp is later than an add by more than this is another job. Producers set it from their own clocks.
 const CLOCK_SKEW_MAX_MS: i64 = 60_000;
+/// How many of a key's newest adds are searched for the one that followed a deferred add.
+const LATER_ADDS_MAX: usize = 1_000;
 
 /// Returns a page of adds, newest first.
 pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiError> {
@@ -77,7 +79,7 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
         }
     }
     let reused = cache.log.with_reused_job_id(&cache.stuck_adds(&rows));
-    rows.iter_mut().for_each(|row| _ = cache.warn_if_stuck(row, &reused));
+    rows.iter_mut().for_each(|row| cache.warn_if_stuck(row, &reused));
     Ok(AddsPage {
         revision: cache.revision,
         now: cache.now(),
@@ -91,15 +93,6 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
         note: undecided_note(unsearched, "add"),
         gap: connection.backend.capabilities().reason(Capability::PastAdds).map(str::to_owned),
     })
-}
-
-fn stuck_fact(key: &Key) -> Fact {
-    let label = if key.kind == KeyKind::JobId { "stuck job ID" } else { "stuck key" };
-    let text = match key.stuck() {
-        Some(StuckReason::Stray) => "This key never expires. It blocks new jobs until you release it.".to_owned(),
-        _ => stuck_cause(key),
-    };
-    Fact { label: label.to_owned(), text, warn: true, kind: None }
 }
 
 impl Connection {
@@ -148,7 +141,7 @@ impl Connection {
         let stuck = self.cache().stuck_adds(rows.iter().map(|row| &**row));
         let reused = self.with_reused_job_id(stuck).await?;
         let cache = self.cache();
-        rows.iter_mut().for_each(|row| _ = cache.warn_if_stuck(row, &reused));
+        rows.iter_mut().for_each(|row| cache.warn_if_stuck(row, &reused));
         Ok(())
     }
 
@@ -183,12 +176,11 @@ impl Connection {
     }
 }
 
-/// Returns an add's details. If the server has no record of its payloads, they come from its job.
-pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiError> {
+/// Reads an add. If the server has no record of its payloads, they come from its job.
+pub async fn open(connection: &Connection, seq: u64) -> Result<OpenedAdd, ApiError> {
     connection.recheck_late(Some(seq)).await;
-    let add = &connection.logged_add(seq).await?;
-    let reused = connection.with_reused_job_id(vec![seq]).await?;
-    let is_id_reused = reused.contains(&seq);
+    let mut add = connection.logged_add(seq).await?;
+    let is_id_reused = connection.with_reused_job_id(vec![seq]).await?.contains(&seq);
     let job = match add.job.as_ref().filter(|_| !is_id_reused) {
         Some(id) => if_queue_exists(connection.backend.job(&add.queue.to_string(), id).await)?
             .flatten()
@@ -199,17 +191,19 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
     let is_id_reused = is_id_reused || added_at > Some(add.at.saturating_add(CLOCK_SKEW_MAX_MS));
     let job = job.filter(|_| !is_id_reused);
     let state = job.as_ref().map_or(JobState::Gone, |job| job.state);
-    let is_job_gone = add.job.is_some() && state == JobState::Gone;
-    let since = Since { is_id_reused, ..crate::since::read(connection, seq, add, state).await? }.describe();
     let is_replayed = match &connection.origin {
         Origin::Local { broker, .. } => {
             broker.view(move |core| core.add_log.is_replayed(seq)).await.map_err(broker_down)?
         }
         Origin::Remote => false,
     };
-    let recorded = connection.backend.load_add(add).await?;
-    let refusal = replay::refusal(connection, recorded.as_ref().unwrap_or(add), job.as_ref()).await;
-    let (data, owner_data, asked) = match recorded {
+    let recorded = connection.backend.load_add(&add).await?;
+    if !connection.origin.is_local() && add.is_created() && state == JobState::Gone {
+        read_end(connection, seq, &mut add, recorded.as_ref()).await?;
+    }
+    let next_add = next_add(connection, seq, &add).await?;
+    let refusal = replay::refusal(connection, recorded.as_ref().unwrap_or(&add), job.as_ref()).await;
+    let (data, owner_data, options) = match recorded {
         Some(add) => (add.data, add.existing_data, add.options.as_ref().map(option_list).unwrap_or_default()),
         None => {
             let (recorded, stored) = (add.data.clone(), job.map(|job| job.data));
@@ -227,27 +221,48 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<AddDetail, ApiErr
         _ => Some("The payload of this add is not available.".to_owned()),
     };
     let replay = ActionStatus { action: Action::Replay, allowed: reason.is_none(), reason };
-    let mut row = cache.logged_row(seq, add);
-    let is_stuck = !is_id_reused && cache.warn_if_stuck(&mut row, &reused);
-    Ok(AddDetail {
-        revision: cache.revision,
-        now: cache.now(),
-        // A warning already describes a stuck key and its job.
-        since: since.filter(|_| !is_stuck),
-        is_job_gone,
-        is_replayed,
-        steps: vec![row.why.clone()],
-        row,
-        asked,
-        advice: advice(add),
-        trial: advised_trial(add),
-        key_before: None,
-        key_after: None,
+    let row = cache.logged_row(seq, &add);
+    let values = AddValues {
+        options,
         data: data.as_ref().map(text),
         owner_data: owner_data.as_ref().map(text),
-        answered: if connection.origin.is_local() { script_response(add) } else { String::new() },
-        can: connection.can().into_iter().chain([replay]).collect(),
-    })
+        response: if connection.origin.is_local() { script_response(&add) } else { String::new() },
+        key_before: None,
+        key_after: None,
+    };
+    let present = Present {
+        state,
+        initial_state: None,
+        is_id_reused,
+        is_paused: cache.queues.get(&add.queue).is_some_and(|queue| queue.is_paused == Some(true)),
+        is_replayed,
+        stuck: if is_id_reused { None } else { cache.stuck_key(&row) },
+        key_end: KeyChange::Free,
+        next_add,
+    };
+    Ok(OpenedAdd { add, row, values, present, can: connection.can().into_iter().chain([replay]).collect() })
+}
+
+/// Completes the add of a removed job with that job's end. The result is final, so the events are searched only once.
+async fn read_end(connection: &Connection, seq: u64, add: &mut Add, recorded: Option<&Add>) -> Result<(), ApiError> {
+    if add.trace.end.as_ref().is_some_and(|end| end.is_removed) {
+        return Ok(());
+    }
+    let end = match recorded {
+        Some(recorded) => recorded.trace.end.as_deref().cloned(),
+        None => if_queue_exists(connection.backend.removed_job_end(add).await)?.flatten(),
+    };
+    let end = JobEnd { is_removed: true, ..end.unwrap_or_default() };
+    add.trace.end = Some(Box::new(end.clone()));
+    connection.cache().log.set_end(seq, end);
+    Ok(())
+}
+
+async fn next_add(connection: &Connection, seq: u64, add: &Add) -> Result<Option<Add>, ApiError> {
+    let (Some(key), true) = (&add.key, is_deferred(add)) else { return Ok(None) };
+    let adds = connection.adds_of(&(add.queue.clone(), key.clone(), KeyKind::Key), LATER_ADDS_MAX).await?;
+    let later = adds.into_iter().rev().skip_while(|(other, _)| *other != seq).skip(1);
+    Ok(later.map(|(_, add)| add).find(follows_deferral))
 }
 
 /// Lists the options that have a value, with the names that BullMQ's documentation uses. BullMQ adds `attempts: 0` itself.
@@ -260,21 +275,7 @@ fn option_list(options: &Content) -> Vec<Named> {
     set.map(named).collect()
 }
 
-/// Formats a JSON value for the payload viewer.
-pub fn text(value: &Content) -> Text {
-    let Content::Loaded(json) = value else {
-        return Text { text: value.known_text().to_owned(), bytes: value.bytes().unwrap_or(0), complete: false };
-    };
-    match payload::parse(json, None) {
-        Ok(data) => Text { bytes: json.len() as u64, ..payload_text(&data, data.len()) },
-        Err(_) => {
-            let end = json.floor_char_boundary(TEXT_BYTES_MAX);
-            Text { text: json[..end].to_owned(), bytes: json.len() as u64, complete: end == json.len() }
-        }
-    }
-}
-
-pub fn chip_of(add: &Add) -> Chip {
+fn chip_of(add: &Add) -> Chip {
     decision_code(&add.decision).map_or(Chip::Unknown, chip)
 }
 
@@ -312,12 +313,13 @@ impl Cache {
         row
     }
 
-    /// Adds a warning to the row of an add whose job still holds a stuck key or job ID. Returns whether it did.
-    fn warn_if_stuck(&self, row: &mut AddRow, reused: &BTreeSet<u64>) -> bool {
-        let Some(key) = self.stuck_key(row).filter(|_| !reused.contains(&row.seq)) else { return false };
-        row.warn = true;
-        row.facts.insert(0, stuck_fact(&key));
-        true
+    /// Adds a warning to the row of an add whose job still holds a stuck key or job ID.
+    fn warn_if_stuck(&self, row: &mut AddRow, reused: &BTreeSet<u64>) {
+        if !reused.contains(&row.seq)
+            && let Some(key) = self.stuck_key(row)
+        {
+            warn_of_stuck(row, &key);
+        }
     }
 
     fn stuck_adds<'a>(&self, rows: impl IntoIterator<Item = &'a AddRow>) -> Vec<u64> {

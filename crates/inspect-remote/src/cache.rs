@@ -19,6 +19,7 @@ use onceover_explain::rows::key_warnings::POSTPONEMENTS_MAX;
 use onceover_explain::rows::names::Names;
 use onceover_explain::text::key::listed_doubt;
 use onceover_explain::text::words::duration;
+use onceover_playground::history::OwnChange;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -145,6 +146,8 @@ pub struct Cache {
     released: VecDeque<Key>,
     /// Job IDs that the list lacks, as the UI's search last read them, newest first.
     pub asked_ids: VecDeque<Key>,
+    /// Oldest first.
+    pub own_changes: VecDeque<(KeyName, OwnChange)>,
     pub log: Log,
     /// Number of adds received live.
     pub adds: u64,

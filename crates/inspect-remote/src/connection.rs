@@ -9,6 +9,7 @@ use crate::origin::Origin;
 use crate::poller::{Poller, is_disconnected};
 use crate::{adds, compose, flow, history, job, keys, queues, replay, requeue, run_schedule};
 use onceover_actions::ui;
+use onceover_actions::ui::details;
 use onceover_activity::{Ending, Outcome};
 use onceover_backend::{
     Backend, BoxFuture, Capability, ErrorKind, Guarded, Instant, Key, KeyKind, Verdict, WriteAccess,
@@ -165,22 +166,22 @@ impl Connection {
                 QueueQuery::Overview => Reply::Overview(Box::new(self.overview())),
                 QueueQuery::Keys(query) => Reply::Keys(keys::page(self, &query).await?),
                 QueueQuery::Key { queue, key, job_id } => {
-                    Reply::Key(Box::new(keys::open(self, &queue, &key, job_id == Some(true)).await?))
+                    Reply::Key(Box::new(details::key::open(self, queue, key, job_id == Some(true)).await?))
                 }
                 QueueQuery::KeyHistory(query) => crate::key_history::view(self, query).await?,
                 QueueQuery::KeyScenario(query) => crate::key_history::scenario(self, query).await?,
-                QueueQuery::Why { queue, key } => Reply::Why(ui::details::why::search(self, queue, key).await?),
+                QueueQuery::Why { queue, key } => Reply::Why(details::why::search(self, queue, key).await?),
                 QueueQuery::ReleasePreview { queue, key } => {
-                    Reply::ReleasePreview(keys::open(self, &queue, &key, false).await?.release)
+                    Reply::ReleasePreview(details::key::open(self, queue, key, false).await?.release)
                 }
                 QueueQuery::KeysPreview { keys } => Reply::KeysPreview(ui::key_preview::preview(self, keys).await?),
                 QueueQuery::Adds(query) => {
                     self.recheck_late_for(&query).await;
                     Reply::Adds(adds::page(self, &query)?)
                 }
-                QueueQuery::Add { seq } => Reply::Add(Box::new(adds::open(self, seq).await?)),
+                QueueQuery::Add { seq } => Reply::Add(Box::new(details::add::open(self, seq).await?)),
                 QueueQuery::Jobs(query) => Reply::Jobs(jobs::page(self, &query).await?),
-                QueueQuery::Job { id } => Reply::Job(Box::new(job::open(self, &id).await?)),
+                QueueQuery::Job { id } => Reply::Job(Box::new(details::job::open(self, id).await?)),
                 QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
                 QueueQuery::JobsPreview { action: Action::Replay, jobs, add, data_text, edited } => {
                     Reply::JobsPreview(replay::preview(self, jobs, add, data_text, edited.as_deref()).await?)

@@ -5,9 +5,12 @@ use crate::connection::Connection;
 use crate::local::broker_down;
 use crate::origin::Origin;
 use onceover_actions::ui::details::DetailSource;
+use onceover_actions::ui::details::add::OpenedAdd;
+use onceover_actions::ui::details::job::OpenedJob;
+use onceover_actions::ui::details::key::OpenedKey;
 use onceover_actions::why::recent::is_relevant;
 use onceover_actions::why::server::Known;
-use onceover_backend::{Add, Backend, Key, KeyKind, QueueName, async_trait};
+use onceover_backend::{Add, Backend, Duplicates, JobState, Key, KeyKind, Owner, QueueName, async_trait};
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_explain::api::view::ApiError;
 use onceover_explain::query::limits::WHY_KNOWN_ADDS_MAX;
@@ -18,6 +21,18 @@ const ASKED_IDS_MAX: usize = 100;
 impl DetailSource for Connection {
     fn queue_name(&self, id: &str) -> String {
         self.cache().names.qualified(id)
+    }
+
+    async fn read_job(&self, id: &str) -> Result<OpenedJob, ApiError> {
+        crate::job::open(self, id).await
+    }
+
+    async fn read_key(&self, queue: &str, text: &str, is_job_id: bool) -> Result<Option<OpenedKey>, ApiError> {
+        crate::keys::open(self, queue, text, is_job_id).await
+    }
+
+    async fn read_add(&self, seq: u64) -> Result<OpenedAdd, ApiError> {
+        crate::adds::open(self, seq).await
     }
 
     async fn known(&self, text: &str) -> Result<Known, ApiError> {
@@ -55,6 +70,11 @@ impl Connection {
         for queue in cache.queues.keys() {
             let held = [KeyKind::Key, KeyKind::JobId].map(|kind| cache.keys.find(queue, text, kind));
             rows.extend(held.into_iter().flatten().map(|held| held.key().into_owned()));
+            let logged = Key::job_id(queue.clone(), Owner::new(text, JobState::Gone), 0);
+            // Only the local log starts its count again for each job with this ID.
+            if self.origin.is_local() && cache.stats_of(&logged).deduplicated > 0 {
+                rows.push(Key { duplicates: Some(Duplicates::default()), ..logged });
+            }
         }
         for id in rows.iter_mut().filter(|row| row.kind == KeyKind::JobId) {
             id.duplicates = cache.stats_of(id).duplicates_of(id);

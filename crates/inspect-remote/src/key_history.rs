@@ -1,19 +1,21 @@
 //! Reads the history of a key or job ID on a connection, or in a local BullMQ or Bull queue.
 
+use crate::cache::key_name;
 use crate::compose::if_queue_exists;
 use crate::connection::Connection;
 use crate::local::broker_down;
 use crate::origin::Origin;
+use onceover_actions::ui::Applied;
 use onceover_backend::scripted::parse_dedup;
 use onceover_backend::trace::AddOptions;
 use onceover_backend::{
-    Add, AddsMode, Backend, Capability, Decision, Instant, JobDetail, JobState, Key, System, sleep,
+    Add, AddsMode, Backend, Capability, Decision, Instant, JobDetail, JobState, Key, KeyKind, System, sleep,
 };
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_explain::api::request::KeyHistoryQuery;
 use onceover_explain::api::view::{ApiError, Reply};
 use onceover_explain::text::words::plural;
-use onceover_playground::history::{self, KeyRecord, RecordedAdd, RecordedPayload, select};
+use onceover_playground::history::{self, KeyRecord, OwnChange, RecordedAdd, RecordedPayload, select};
 use serde_json::Value;
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
@@ -25,6 +27,7 @@ const PAST_ADDS_MAX: usize = 3_000;
 /// After such a search, the next one waits this many times as long as it took, but no longer than `REST_MAX`.
 const REST_PER_SEARCH: u32 = 5;
 const REST_MAX: Duration = Duration::from_secs(5);
+const OWN_CHANGES_MAX: usize = 10_000;
 
 /// The attempts of the jobs in the history that was shown last. The cached add log does not have them.
 #[derive(Clone, Debug, Default)]
@@ -83,7 +86,51 @@ async fn read(connection: &Connection, query: KeyHistoryQuery) -> Result<KeyReco
     }
     record.options = record.options.or_else(|| options(newest.and_then(|id| jobs.get(&id)), held.as_ref()));
     record.now = record.now.max(backend.now().await?);
+    let cache = connection.cache();
+    for ((queue, text, kind), change) in &cache.own_changes {
+        if *text == query.key
+            && (*kind == KeyKind::JobId) == query.job_id
+            && cache.names.find(&query.queue) == Some(queue)
+        {
+            record.apply(change);
+        }
+    }
     Ok(record)
+}
+
+/// Remembers the user's releases and removals on a remote server. The local broker records them itself.
+pub fn record_change(connection: &Connection, applied: &Applied<'_>) {
+    if connection.origin.is_local() {
+        return;
+    }
+    let mut cache = connection.cache();
+    let at = cache.now();
+    let changes = &mut cache.own_changes;
+    match applied {
+        Applied::Release(report) => {
+            for key in &report.applied {
+                let Some(owner) = &key.owner else { continue };
+                changes.push_back((
+                    key_name(key),
+                    OwnChange { job: owner.id.clone(), added_at: owner.added_at, at, is_removal: false },
+                ));
+            }
+        }
+        Applied::Removal(jobs) => {
+            for job in *jobs {
+                let change = OwnChange { job: job.id.clone(), added_at: job.added_at, at, is_removal: true };
+                changes.extend(job.key.clone().map(|key| ((job.queue.clone(), key, KeyKind::Key), change.clone())));
+                changes.push_back(((job.queue.clone(), job.id.clone(), KeyKind::JobId), change));
+            }
+        }
+        Applied::Restore(keys) => {
+            let owners: HashMap<_, _> =
+                keys.iter().filter_map(|key| Some((key_name(key), &key.owner.as_ref()?.id))).collect();
+            changes.retain(|(name, change)| change.is_removal || owners.get(name) != Some(&&change.job));
+        }
+        _ => {}
+    }
+    changes.drain(..changes.len().saturating_sub(OWN_CHANGES_MAX));
 }
 
 /// Builds the record from the add log.

@@ -3,18 +3,13 @@
 use crate::cache::{Cache, FreedKey, KeyName, Stats, generation, key_name, with_current_ttl};
 use crate::cached_key::CachedKey;
 use crate::connection::Connection;
-use crate::{key_limits, why};
-use onceover_actions::keys as actions;
-use onceover_actions::keys::DeferredAdd;
-use onceover_backend::{
-    Backend, Capability, JobState as BackendState, Key, KeyKind as BackendKind, Queue, QueueStatus, Verdict,
-};
+use crate::key_limits;
+use onceover_actions::ui::details::key::OpenedKey;
+use onceover_backend::{Backend, JobState as BackendState, Key, KeyKind as BackendKind, Verdict};
 use onceover_explain::api::request::{KeysChip, KeysQuery};
 use onceover_explain::api::view::{
-    Action, ActionStatus, ApiError, JobState, KeyAlert, KeyAlertCode, KeyCounts, KeyDetail, KeyRow, KeysPage,
-    ReleasePreview, ReleasedKey, Severity, Strategy,
+    ApiError, KeyAlert, KeyAlertCode, KeyCounts, KeyRow, KeysPage, ReleasedKey, Severity, Strategy,
 };
-use onceover_explain::changes::keys::{JOB_ID_NOT_RELEASABLE, key_not_found};
 use onceover_explain::query::limits::{KEY_ADDS_MAX, PAGE_ROWS_MAX};
 use onceover_explain::query::paging::Rank;
 use onceover_explain::rows::alert_codes::stuck_alert;
@@ -22,10 +17,9 @@ use onceover_explain::rows::key::{self, Field, KeyFacts, ParsedQuery};
 use onceover_explain::rows::key_warnings;
 use onceover_explain::rows::remote::{REPORTED_ALERTS, key_facts};
 use onceover_explain::text::content::undecided_note;
-use onceover_explain::text::diagnosis::advise_on_payloads;
+use onceover_explain::text::diagnosis::needs_fix;
 use onceover_explain::text::key::{holder, missing_owner};
-use onceover_explain::text::queue_health::{explain, label, owner_obstacle};
-use onceover_explain::text::words::{capitalize, plural};
+use onceover_explain::text::words::plural;
 use std::time::Duration;
 
 /// A visible row is reread when it is older than this.
@@ -91,8 +85,13 @@ fn cached_page(cache: &Cache, parsed: &ParsedQuery) -> (KeysPage, Vec<KeyName>) 
     (page, names)
 }
 
-/// Rereads a key or job ID and returns its details.
-pub async fn open(connection: &Connection, queue: &str, key: &str, is_job_id: bool) -> Result<KeyDetail, ApiError> {
+/// Rereads a key or job ID.
+pub async fn open(
+    connection: &Connection,
+    queue: &str,
+    key: &str,
+    is_job_id: bool,
+) -> Result<Option<OpenedKey>, ApiError> {
     let (qualified, before) = {
         let cache = connection.cache();
         let held = cache.named(queue, key).find(|held| !is_job_id || held.kind() == BackendKind::JobId);
@@ -107,94 +106,39 @@ pub async fn open(connection: &Connection, queue: &str, key: &str, is_job_id: bo
         if let Some(before) = before {
             connection.cache().remove_key(&key_name(&before), "no longer held");
         }
-        return Err(key_not_found(key));
+        return Ok(None);
     };
     before.iter().for_each(|before| now.inherit(before));
     let name = key_name(&now);
     let last_adds = connection.adds_of(&name, KEY_ADDS_MAX).await?;
-    let mut diagnosis = why::diagnosis(connection, &now).await?;
-    if let Some(diagnosis) = &mut diagnosis {
-        advise_on_payloads(diagnosis, &Vec::from_iter(last_adds.iter().map(|(_, add)| add.clone())));
+    // A refresh does not read the job options that the advice depends on.
+    if before.is_some()
+        && now.kind == BackendKind::JobId
+        && needs_fix(&now)
+        && let Some(fresh) = connection.backend.job_id(&qualified, key).await?
+        && let Some((owner, fresh)) = now.owner.as_mut().zip(fresh.owner)
+    {
+        owner.retention = fresh.retention;
+        owner.has_ignored_fail_option = fresh.has_ignored_fail_option;
     }
     let reused = connection.with_reused_job_id(last_adds.iter().map(|(seq, _)| *seq).collect()).await?;
     let mut cache = connection.cache();
     cache.insert_key(now.clone());
-    let mut row = cache.row(&name).ok_or_else(|| key_not_found(key))?;
-    let obstacle = cache.queues.get(&now.queue).and_then(|queue| obstacle_alert(&now, queue));
-    let obstacle = obstacle.filter(|new| row.attention.iter().all(|alert| alert.code != new.code));
-    row.attention.extend(obstacle);
+    let Some(row) = cache.row(&name) else { return Ok(None) };
     // The list has only the IDs of retained jobs.
     if now.kind == BackendKind::JobId && now.verdict() != Verdict::Retained {
         cache.take_key(&name);
     }
-    Ok(KeyDetail {
-        diagnosis,
-        revision: cache.revision,
-        now: cache.now(),
+    Ok(Some(OpenedKey {
+        adds: last_adds.into_iter().map(|(seq, add)| (cache.add_row(seq, &add, &reused), add)).collect(),
+        queue: cache.queues.get(&now.queue).cloned(),
         worker: None,
-        window_note: row.holder.clone(),
+        expiry_note: row.holder.clone(),
         hashed_text: None,
-        release: preview(connection, &now, &row),
-        last_adds: last_adds.iter().map(|(seq, add)| cache.add_row(*seq, add, &reused)).collect(),
-        can: action_statuses(connection, &now, !last_adds.is_empty()),
+        other_actions: connection.can(),
+        key: now,
         row,
-    })
-}
-
-fn action_statuses(connection: &Connection, key: &Key, has_adds: bool) -> Vec<ActionStatus> {
-    let status = |action, allowed: bool, reason: &str| ActionStatus {
-        action,
-        allowed,
-        reason: (!allowed).then(|| reason.to_owned()),
-    };
-    let mut statuses = connection.can();
-    if connection.backend.capabilities().supports(Capability::Administer) {
-        let is_held = key.kind == BackendKind::Key && key.owner.is_some();
-        statuses.push(status(Action::Window, is_held, "Only a held deduplication key can have a TTL."));
-    }
-    statuses.push(status(Action::Replay, has_adds, "The add log has no adds with this key."));
-    statuses
-}
-
-/// Returns the alert for a key whose owner cannot start because of its queue.
-fn obstacle_alert(key: &Key, queue: &Queue) -> Option<KeyAlert> {
-    let status = owner_obstacle(key, queue)?;
-    let (code, severity, title) = match status {
-        QueueStatus::Paused | QueueStatus::PartlyResumed => {
-            (KeyAlertCode::Paused, Severity::Info, format!("Queue {}", label(status)?))
-        }
-        QueueStatus::NoWorkers | QueueStatus::NotMoving | QueueStatus::LongRunning | QueueStatus::Overtaken => {
-            (KeyAlertCode::NoWorker, Severity::Warn, capitalize(label(status)?))
-        }
-        _ => return None,
-    };
-    let text = explain(queue, status, key.read_at)?;
-    Some(KeyAlert { code, severity, title, text, since: None, heals_at: None })
-}
-
-fn preview(connection: &Connection, key: &Key, row: &KeyRow) -> ReleasePreview {
-    let (text, reason) = match key.kind {
-        BackendKind::JobId => {
-            (format!("{} {JOB_ID_NOT_RELEASABLE}", holder(key)), Some(JOB_ID_NOT_RELEASABLE.to_owned()))
-        }
-        BackendKind::Key => (
-            actions::preview(key, DeferredAdd::DiscardIfOrphaned),
-            connection.backend.capabilities().reason(Capability::Release).map(str::to_owned),
-        ),
-    };
-    ReleasePreview {
-        queue: row.queue.clone(),
-        key: row.key.clone(),
-        owner_id: row.owner_id.clone(),
-        owner_state: row.owner_state,
-        seen_ttl: onceover_actions::ui::key_preview::seen_ttl(key),
-        generation: row.generation,
-        text,
-        risky: row.owner_state == JobState::Active,
-        allowed: reason.is_none(),
-        reason,
-        undoable: actions::can_restore(&connection.backend, key),
-    }
+    }))
 }
 
 fn freed_keys(cache: &Cache) -> Vec<ReleasedKey> {

@@ -1,6 +1,7 @@
 //! The add log of a remote connection. Sequence numbers derive from timestamps, so backfilled adds sort among live ones.
 
-use onceover_backend::{Add, Decision, QueueName};
+use onceover_backend::record::JobEnd;
+use onceover_backend::{Add, Decision, Job, QueueName};
 use onceover_explain::query::limits::{REMOTE_ADD_BYTES_MAX, REMOTE_ADDS_MAX};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -93,6 +94,16 @@ impl Log {
         let later = self.adds.range(seqs.iter().copied().min().unwrap_or(u64::MAX)..);
         let created = later.filter(|(_, add)| add.is_created()).filter_map(|(seq, add)| job(*seq, add));
         superseded(seqs.iter().filter_map(|seq| job(*seq, self.get(*seq)?)).collect(), created)
+    }
+
+    /// Returns the newest add that created a job with this job's ID.
+    pub fn creator(&self, job: &Job) -> Option<u64> {
+        let has_id = |add: &Add| add.job.as_ref() == Some(&job.id) && add.queue == job.queue;
+        self.before(u64::MAX).find(|(_, add)| has_id(add) && add.is_created()).map(|(seq, _)| seq)
+    }
+
+    pub fn set_end(&mut self, seq: u64, end: JobEnd) {
+        self.adds.entry(seq).and_modify(|add| add.trace.end = Some(Box::new(end)));
     }
 
     pub fn get(&self, seq: u64) -> Option<&Add> {

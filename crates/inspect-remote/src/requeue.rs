@@ -9,6 +9,7 @@ use onceover_explain::api::result::{Outcome, bad_request, refused};
 use onceover_explain::api::view::{Action, ApiError, ApiErrorCode, JobsPreview, RefusalCode};
 
 const DISCONNECTED: &str = "The worker has disconnected, so any work that it has done will run twice. If it is still alive, its result is rejected.";
+const LOCK_EXPIRED: &str = "The job's lock has expired, so its worker has stopped or is not responding. Any work that it has done will run twice.";
 
 /// Returns why a job with its recorded runs must not be requeued.
 pub fn refusal(detail: &JobDetail) -> Option<String> {
@@ -27,6 +28,8 @@ pub async fn preview(connection: &Connection, selection: JobSelection) -> Result
     let mut preview = ui::jobs::preview(connection, Action::Return, selection).await?;
     if preview.possible > 0 && detail.disconnected_at().is_some() {
         preview.note = Some(DISCONNECTED.to_owned());
+    } else if preview.possible > 0 && detail.job.is_abandoned {
+        preview.note = Some(LOCK_EXPIRED.to_owned());
     }
     Ok(preview)
 }

@@ -161,9 +161,10 @@ impl RowSource for Connection {
     }
 
     async fn refresh(&self, change: Applied<'_>) {
+        crate::key_history::record_change(self, &change);
         let keys = match change {
             Applied::Queue(queue) => return refresh_queue(self, queue).await,
-            Applied::Jobs(jobs) => {
+            Applied::Jobs(jobs) | Applied::Removal(jobs) => {
                 record_removed(self, jobs.iter());
                 self.cache().alerts.searches.paused_until = None;
                 self.searches.lock().clear();

@@ -6,10 +6,10 @@ use crate::compose::{self, runs};
 use crate::core_backend::single_job;
 use crate::history::hotspots;
 use crate::inspector::Inspector;
-use crate::keys::{self, alert_groups, release};
+use crate::keys::{self, alert_groups};
 use crate::query::core_access::read_core;
 use crate::{adds, jobs, whatif};
-use onceover_actions::ui;
+use onceover_actions::ui::{self, details};
 use onceover_explain::api::request::{
     BrokerAction, BrokerQuery, JobSelection, QueueAction, QueueQuery, QueueRef, ScheduleAct, ScheduleRef, ScheduleVerb,
 };
@@ -24,10 +24,10 @@ impl Inspector {
         Ok(match query {
             QueueQuery::Overview => Reply::Overview(Box::new(self.overview().await)),
             QueueQuery::Adds(query) => Reply::Adds(adds::search::page(broker?, &query).await?),
-            QueueQuery::Add { seq } => Reply::Add(Box::new(adds::row::get_detail(broker?, seq).await?)),
+            QueueQuery::Add { seq } => Reply::Add(Box::new(details::add::open(self.rows()?, seq).await?)),
             QueueQuery::Keys(query) => Reply::Keys(keys::search::page(broker?, &query, &self.health).await?),
             QueueQuery::Key { queue, key, job_id } => {
-                Reply::Key(Box::new(keys::detail::get(broker?, queue, key, job_id == Some(true)).await?))
+                Reply::Key(Box::new(details::key::open(self.rows()?, queue, key, job_id == Some(true)).await?))
             }
             QueueQuery::KeyHistory(query) => Reply::KeyHistory(Box::new(playground::history::view(
                 &crate::keys::history::read(broker?, query).await?,
@@ -35,13 +35,13 @@ impl Inspector {
             QueueQuery::KeyScenario(query) => Reply::Scenario(Box::new(playground::history::scenario(
                 &crate::keys::history::read(broker?, query).await?,
             )?)),
-            QueueQuery::Why { queue, key } => Reply::Why(ui::details::why::search(self.rows()?, queue, key).await?),
+            QueueQuery::Why { queue, key } => Reply::Why(details::why::search(self.rows()?, queue, key).await?),
             QueueQuery::ReleasePreview { queue, key } => {
-                Reply::ReleasePreview(release::view(broker?, queue, key).await?)
+                Reply::ReleasePreview(details::key::open(self.rows()?, queue, key, false).await?.release)
             }
             QueueQuery::KeysPreview { keys } => Reply::KeysPreview(ui::key_preview::preview(self.rows()?, keys).await?),
             QueueQuery::Jobs(query) => Reply::Jobs(jobs::row::page(broker?, &query).await?),
-            QueueQuery::Job { id } => Reply::Job(Box::new(jobs::detail::get(broker?, id).await?)),
+            QueueQuery::Job { id } => Reply::Job(Box::new(details::job::open(self.rows()?, id).await?)),
             QueueQuery::JobData { id, part, plain } => Reply::Text(jobs::detail::text(broker?, id, part, plain).await?),
             QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs, .. } => {
                 Reply::JobsPreview(ui::purge::preview(self.rows()?, action, jobs).await?)

@@ -109,6 +109,8 @@ pub fn explain_adds(core: &CoreView<'_>, page: &mut Value) {
 pub struct Keys {
     /// Each database, with its selected queues.
     sources: Vec<(QueueSystem, Arc<Connection>, Vec<QueueName>)>,
+    /// The stuck job IDs of bunqueue's queues, each with its job's generation in place of a hash.
+    bunqueue_ids: Vec<(u64, Key)>,
     total: u64,
     /// Why the list may be incomplete.
     pub note: Option<String>,
@@ -118,8 +120,12 @@ impl Keys {
     /// The cursor of the first page, with which all others start.
     pub const START: &str = "bullmq:";
 
-    pub async fn read(server: &LocalServer, queue: Option<&str>) -> Result<Keys> {
-        let mut keys = Keys { sources: Vec::new(), total: 0, note: None };
+    pub async fn read(server: &LocalServer, systems: Systems, queue: Option<&str>) -> Result<Keys> {
+        let mut keys = Keys { sources: Vec::new(), bunqueue_ids: Vec::new(), total: 0, note: None };
+        if systems == Systems::All {
+            let typed = queue.map(str::to_owned);
+            keys = read_core(server.broker(), move |core| keys.with_bunqueue_ids(core, typed.as_deref())).await?;
+        }
         for (system, connection) in server.databases().await? {
             keys.note = keys.note.or(connection.incomplete_keys_note());
             let mut selected = Vec::new();
@@ -132,6 +138,17 @@ impl Keys {
             keys.sources.push((system, connection, selected));
         }
         Ok(keys)
+    }
+
+    fn with_bunqueue_ids(mut self, core: &CoreView<'_>, typed: Option<&str>) -> Keys {
+        for queue in core.engine.queues() {
+            if typed.is_none_or(|typed| bunqueue_name(typed) == Some(&*queue.name)) {
+                self.bunqueue_ids.extend(local_key::stuck_ids(core, &queue).into_iter().map(|(job, id)| (job.0, id)));
+                self.note = self.note.or_else(|| local_key::unchecked_ids_note(core, &queue));
+            }
+        }
+        self.total += self.bunqueue_ids.len() as u64;
+        self
     }
 
     #[must_use]
@@ -150,15 +167,25 @@ impl Keys {
         let mut found = Vec::new();
         for (system, connection, queues) in &self.sources {
             let rows = connection.keys_after(queues, start, end.saturating_add(1));
-            found.extend(rows.into_iter().map(|(hash, id)| (hash, id, *system, connection)));
+            found.extend(rows.into_iter().map(|(hash, id)| (hash, id, Some((*system, connection)))));
+        }
+        for (index, (hash, _)) in self.bunqueue_ids.iter().enumerate() {
+            if Some(*hash) > start {
+                found.push((*hash, index as u64, None));
+            }
         }
         found.sort_by_key(|(hash, ..)| *hash);
         let mut rows = Vec::new();
         let mut cursor = after.to_owned();
-        for &(hash, id, system, connection) in found.iter().take(end).skip(offset) {
+        for &(hash, id, source) in found.iter().take(end).skip(offset) {
             cursor = format!("{}{hash:016x}", Keys::START);
-            let Some(key) = connection.cached_key(id) else { continue };
-            let key = Key { queue: labeled(system, &key.queue), ..key };
+            let key = match source {
+                Some((system, connection)) => {
+                    connection.cached_key(id).map(|key| Key { queue: labeled(system, &key.queue), ..key })
+                }
+                None => Some(self.bunqueue_ids[id as usize].1.clone()),
+            };
+            let Some(key) = key else { continue };
             let Some(mut row) = key_row(&key).map(|row| key.queue.in_json(row)) else { continue };
             row["kind"] = key.kind.as_str().into();
             rows.push(row);

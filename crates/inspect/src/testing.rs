@@ -4,9 +4,7 @@ use crate::Inspector;
 use onceover_broker::{Broker, BrokerConfig, DataLocation, TimeSource};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::worker_command::Pull;
-use onceover_engine::model::ids::{EntryId, Generation, JobId, KeyText, QueueId};
 use onceover_engine::model::job_spec::{Add, DedupRequest, JobSpec};
-use onceover_engine::model::key::{KeyCounters, KeyEntry, KeyStats, TtlWindow};
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_explain::api::view::ApiError;
 use serde_json::{Value, json};
@@ -15,11 +13,6 @@ use std::sync::Arc;
 
 /// The time on a test broker's clock.
 pub const NOW: Timestamp = Timestamp(1_700_000_000_000);
-
-/// Returns the ID of the job that already holds the key. It ends in `a1b2c3`.
-pub fn old_id() -> JobId {
-    JobId::parse("0192f0c1-1111-7222-8333-444400a1b2c3")
-}
 
 /// Returns a job spec for queue `q` with the given deduplication TTL.
 pub fn spec(ttl: Option<i64>) -> JobSpec {
@@ -30,24 +23,6 @@ pub fn spec(ttl: Option<i64>) -> JobSpec {
 /// Returns an add for queue `q` with key `k`.
 pub fn keyed_add(ttl: Option<i64>) -> Add {
     Add { dedup_key: Some(Arc::from("k")), ..Add::new(spec(ttl)) }
-}
-
-/// Returns key `k`, held by [`old_id`], with `remaining` left of a 60s TTL, or without a TTL.
-pub fn entry(remaining: Option<i64>) -> KeyEntry {
-    KeyEntry {
-        entry: EntryId(1),
-        queue: QueueId(0),
-        key: KeyText::from("k"),
-        from_hash: false,
-        owner: Generation(1),
-        owner_id: old_id(),
-        window: TtlWindow::new(
-            remaining.map(|_| Millis(60_000)),
-            remaining.map(|remaining| NOW.plus(Millis(remaining))),
-        ),
-        registered_at: Timestamp(NOW.0 - 10_000),
-        stats: KeyCounters::new(KeyStats::default()),
-    }
 }
 
 /// A broker with a temporary data directory, and its inspector. The broker does not listen for clients until asked to.

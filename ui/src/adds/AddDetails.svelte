@@ -23,7 +23,7 @@
   import Outcome from '../story/Outcome.svelte';
   import Prevention from '../story/Prevention.svelte';
   import AddDiff from './AddDiff.svelte';
-  import { ADD_ACTIONS, addName, hasKey } from './addActions';
+  import { ADD_ACTIONS, addName, hasKey, linkedRow } from './addActions';
   import AddFacts from './AddFacts.svelte';
   import AddPayload from './AddPayload.svelte';
   import AddWarnings from './AddWarnings.svelte';
@@ -42,7 +42,7 @@
     void detail.load(fetchAdd, true);
   });
   provideCurrentRow('drawer', () =>
-    add && !detail.gone ? { name: addName(add.row), row: add.row, actions: ADD_ACTIONS } : null,
+    add && !detail.gone ? { name: addName(add.row), row: linkedRow(add), actions: ADD_ACTIONS } : null,
   );
   // The decision is final, but the payloads that replay and the diff need can be evicted.
   followPulse(1000, () => void detail.load(fetchAdd, false));
@@ -75,7 +75,7 @@
     <p class="callout tone-danger notice" role="alert">{detail.error}</p>
   {/if}
   {#if add}
-    {@const row = add.isJobGone && !add.row.end?.isRemoved ? { ...add.row, jobId: null } : add.row}
+    {@const row = linkedRow(add)}
     {@const history =
       row.queue && (hasKey(row) || row.idKind === 'jobId')
         ? { queue: row.queue, key: row.idText, jobId: row.idKind === 'jobId', seq: row.seq }

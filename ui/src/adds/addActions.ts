@@ -1,4 +1,5 @@
 // The actions on a logged add, for its shortcuts, its menus, its drawer and the palette.
+import type { AddDetail } from '../bindings/AddDetail';
 import type { AddRow } from '../bindings/AddRow';
 import { showAddAsCode } from '../code/remoteAdd.svelte';
 import { replayAdd } from '../composer/replay';
@@ -29,13 +30,20 @@ async function showKey(row: AddRow): Promise<void> {
   if (isStillHere()) go('keys', { open: joinKey(queue, idText) });
 }
 
+/** Only the local broker keeps the record of a removed job. */
+export const hasJobRecord = (row: AddRow): boolean => !!row.end?.isRemoved && supports('addLog');
+
+/** Returns an add's row, without its job if there is none to show. */
+export const linkedRow = ({ row, isJobGone }: AddDetail): AddRow =>
+  isJobGone && !hasJobRecord(row) ? { ...row, jobId: null } : row;
+
 /** Asks first, because a newer job may have reused the ID. */
 async function showJob({ seq }: AddRow): Promise<void> {
   const isStillHere = watchPlace();
   try {
     const { row, isJobGone } = await ask({ type: 'add', seq });
     if (!isStillHere()) return;
-    if (row.end?.isRemoved) go('jobs', { open: removedId(seq) });
+    if (hasJobRecord(row)) go('jobs', { open: removedId(seq) });
     else if (isJobGone || row.jobId === null) toasts.error('The job of this add no longer exists.');
     else go('jobs', { open: row.jobId });
   } catch (reason) {
@@ -59,7 +67,10 @@ export const ADD_ACTIONS: RowAction<AddRow>[] = [
       supports('duplicatePayloads') || dataPreview || chip === 'created' || chip === 'replaced'
         ? null
         : 'The payload of this add is not available.',
-    statuses: async ({ seq }) => (await ask({ type: 'add', seq })).can,
+    statuses: async ({ seq }) => {
+      const add = await ask({ type: 'add', seq });
+      return { can: add.can, current: linkedRow(add) };
+    },
     run: replayAdd,
   },
   replayFlowAction((row) => row.seq),

@@ -10,7 +10,6 @@ import type { Named } from "./Named";
 import type { NotLoaded } from "./NotLoaded";
 import type { Text } from "./Text";
 import type { TimeEntry } from "./TimeEntry";
-import type { TimelineEntry } from "./TimelineEntry";
 
 export type JobDetail = { revision: number, now: number, row: JobRow, 
 /**
@@ -44,10 +43,6 @@ errors: Array<JobError>,
 /**
  * Oldest first.
  */
-timeline: Array<TimelineEntry>, 
-/**
- * Oldest first.
- */
 logs: Array<LogLine>, 
 /**
  * The job record as a client receives it.
@@ -58,6 +53,6 @@ raw: Text,
  */
 notLoaded: Array<NotLoaded>, can: Array<ActionStatus>, 
 /**
- * Explains why a remote job is gone, or which limit keeps it from starting.
+ * Explains why a job is gone, or what keeps it from starting.
  */
 note?: string, blocker?: BlockingJob, };

@@ -59,6 +59,10 @@ removed?: Removal,
  */
 disconnectedAt?: number, 
 /**
+ * Whether a BullMQ or Bull job is active although its lock has expired.
+ */
+isAbandoned?: boolean, 
+/**
  * The progress that an active job has reported, such as `42%`.
  */
 progress?: string, };

@@ -28,15 +28,15 @@
 
   /** The menu waits this long for the row's statuses. If they came later, its items would move under the pointer. */
   const STATUS_WAIT_MS = 700;
-  let loaded = $state.raw<{ at: Props['at']; can: ActionStatus[] | undefined } | null>(null);
+  let loaded = $state.raw<{ at: Props['at']; can?: ActionStatus[]; current?: Row } | null>(null);
 
   $effect(() => {
     const opened = at;
     const load = untrack(() => !many && actions.find((action) => action.statuses)?.statuses);
-    if (!opened || !load) return void (loaded = { at: opened, can: undefined });
+    if (!opened || !load) return void (loaded = { at: opened });
     let isWaiting = true;
-    const finish = (can?: ActionStatus[]) => {
-      if (isWaiting) loaded = { at: opened, can };
+    const finish = (read?: { can: ActionStatus[]; current?: Row }) => {
+      if (isWaiting) loaded = { at: opened, ...read };
       isWaiting = false;
     };
     const timer = setTimeout(finish, STATUS_WAIT_MS);
@@ -49,7 +49,7 @@
 </script>
 
 {#if at && loaded?.at === at}
-  {@const row = at.row}
+  {@const row = loaded.current ?? at.row}
   <DropdownMenu.Root open onOpenChange={(now) => !now && onclose()}>
     <DropdownMenu.Portal>
       <DropdownMenu.Content

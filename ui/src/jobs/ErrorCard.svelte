@@ -8,12 +8,10 @@
   interface Props {
     error: JobError;
     attemptsMax?: number | null;
-    /** Shows the stack trace from the start. */
-    expanded?: boolean;
     /** Shows only the message. */
     isBrief?: boolean;
   }
-  let { error, attemptsMax = null, expanded = false, isBrief = false }: Props = $props();
+  let { error, attemptsMax = null, isBrief = false }: Props = $props();
 
   /** Returns where the file name and line number start in a stack frame, or -1. A long frame is cut before them. */
   const locationIn = (frame: string) => frame.search(/[/\\][^/\\]+(:\d+\)?|, line \d+[^/\\]*)$/);
@@ -34,7 +32,7 @@
   <!-- svelte-ignore a11y_no_noninteractive_tabindex (it scrolls, so the keyboard must reach it) -->
   <pre class="bad" tabindex="0" data-testid="jobs.failure">{visibleLines(error.message)}</pre>
   {#if error.stack && !isBrief}
-    <details open={expanded}>
+    <details>
       <summary class="sub">Stack trace</summary>
       <!-- svelte-ignore a11y_no_noninteractive_tabindex (as above) -->
       <pre

@@ -32,7 +32,7 @@
   import JobEditor from './JobEditor.svelte';
   import JobFacts from './JobFacts.svelte';
   import JobLogs from './JobLogs.svelte';
-  import { disconnectedAt, stateWord, summarize, toneOfJob } from './jobSummary';
+  import { hasLostWorker, stateWord, summarize, toneOfJob } from './jobSummary';
   import { readJob } from './removed';
 
   let { id, onclose }: { id: string; onclose: () => void } = $props();
@@ -48,7 +48,6 @@
   /** The section that each value of the URL's `tab` parameter opens. */
   const SECTIONS: Record<string, string> = {
     Flow: 'jobs.flowTree',
-    Result: 'jobs.errors',
     Logs: 'jobs.logLines',
     Raw: 'jobs.rawData',
   };
@@ -66,6 +65,8 @@
     needs: 'changeJobs',
     hidden: () => !blocker?.id,
   };
+  /** A job in these states needs no action. */
+  const QUEUED: JobRow['state'][] = ['waiting', 'prioritized', 'waiting-children'];
   const isEditing = $derived(editing.id === id);
 
   $effect(() => {
@@ -146,7 +147,7 @@
           prefer={isEditing ? [] : ['retryChild', 'retry', 'promote', 'return', 'edit', 'replay', 'replayFlow']}
           {row}
           can={job.can}
-          isHighlighted={row.state !== 'active' || disconnectedAt(row) !== null}
+          isHighlighted={row.state === 'active' ? hasLostWorker(row) : !!blocker?.id || !QUEUED.includes(row.state)}
         />
       {/if}
       {#key row.id}
@@ -181,15 +182,6 @@
                   Could not load the flow. Reload the page.
                 </p>{/await}
             {/if}
-          </Fold>
-        {/if}
-        {#if job.errors.some((other) => other !== error)}
-          <Fold testid="jobs.errors" label="Errors ({job.errors.length})">
-            <div class="vstack">
-              {#each isUnfolded('jobs.errors') ? job.errors : [] as other (other.attempt)}
-                <ErrorCard error={other} attemptsMax={row.attemptsMax} expanded />
-              {/each}
-            </div>
           </Fold>
         {/if}
         <Fold testid="jobs.logLines" label="Logs ({job.logs.length})">

@@ -84,7 +84,7 @@ const ACTIONS: RowAction<JobRow>[] = [
   {
     ...jobChangeAction('retry', preview),
     key: 'R',
-    statuses: async (row) => (await readJob(jobKey(row))).can,
+    statuses: (row) => readJob(jobKey(row)),
     blocked: only(['failed', 'completed'], 'failed and completed jobs can be retried'),
     bulk: many('retry', (n) => `Retry ${n}…`),
   },

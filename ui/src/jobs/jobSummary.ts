@@ -11,13 +11,26 @@ export function stateWord(row: JobRow): (typeof STATES)['active'] {
   const word = STATES[row.state];
   if (row.removed && row.state === 'gone') return { ...STATES.waiting, icon: 'trash', text: 'Removed' };
   if (row.removed) return { ...word, text: `${capitalized(word.text)}, removed` };
-  if (row.disconnectedAt) return { ...word, icon: 'warn', color: 'warn', text: 'Worker disconnected' };
+  if (row.isAbandoned) return { ...word, icon: 'warn', color: 'warn', text: 'Worker lost' };
+  if (disconnectedAt(row) !== null) return { ...word, icon: 'warn', color: 'warn', text: 'Worker disconnected' };
   return { ...word, text: capitalized(word.text) };
 }
 
 /** Returns when the connection of an active job's worker closed. A worker that is only silent may still be running the job. */
 export const disconnectedAt = ({ disconnectedAt, holder }: JobRow): number | null =>
   disconnectedAt ?? (holder?.client ? null : (holder?.goneSince ?? null));
+
+export const hasLostWorker = (row: JobRow): boolean => !!row.isAbandoned || disconnectedAt(row) !== null;
+
+/** The libraries end a worker's ID with a process ID or a time and a random suffix, or use a UUID. */
+const GENERATED_ID = /-\d+-[\da-z]{8}$|^[\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}\b/;
+
+/** Returns a worker's label without the ID that its library generated. The result can be empty. */
+export const workerName = (label: string): string =>
+  label
+    .split(', ')
+    .filter((part) => !GENERATED_ID.test(part))
+    .join(', ');
 
 export function toneOfJob(row: JobRow): Tone {
   const color = stateWord(row).color;
@@ -49,7 +62,10 @@ function describeState(row: JobRow): string {
       return `The job completed${ago(finishedAt)}${runTime}.`;
     }
     case 'active': {
-      const worker = row.holder ? `Worker ${visible(row.holder.name)}` : 'A worker';
+      if (row.isAbandoned)
+        return `The job started${ago(startedAt)}, and its lock has expired. It stays active until a running worker detects the stall.`;
+      const name = workerName(row.holder?.name ?? '');
+      const worker = name ? `Worker ${visible(name)}` : 'A worker';
       if (row.holder?.client && row.holder.goneSince !== null)
         return `${worker} is connected, but was last heard from${ago(row.holder.goneSince)}.`;
       const closedAt = disconnectedAt(row);
@@ -57,7 +73,7 @@ function describeState(row: JobRow): string {
       const outlook = row.holder
         ? ''
         : ' Unless it reconnects, the job stalls once its lock has expired and another worker is running.';
-      return `${row.holder ? worker : 'The worker'} disconnected${ago(closedAt)}.${outlook}`;
+      return `${name ? worker : 'The worker'} disconnected${ago(closedAt)}.${outlook}`;
     }
     case 'delayed': {
       if (runAt === null || !live.connected) return 'The job is waiting for its delay to end.';

@@ -118,6 +118,12 @@
   const error = $derived(key?.row.ownerState === 'failed' ? blocker?.errors[0] : child?.error);
 </script>
 
+{#snippet warnings({ row, can }: LoadedKey)}
+  {#each alerts as item (item.code)}
+    <AttentionCard {item} {row} {can} testid="keys" without={['release', 'window']} />
+  {/each}
+{/snippet}
+
 <Drawer label="{isJobId ? 'Job ID' : 'Key'} {visible(name.key)}" testid="keys" gone={detail.gone} {onclose}>
   {#snippet title()}
     <div class="pair">
@@ -161,7 +167,7 @@
         <Brief
           parts={{ 'keys.reason': diagnosis?.explanation ?? row.holder ?? explain(key) }}
           fold="keys.moreReason"
-          isWhole={diagnosis?.certain === false}
+          isWhole={diagnosis?.certain === false && !diagnosis.stuck}
           {links}
         />
         {#if error}<ErrorCard {error} isBrief />{/if}
@@ -169,9 +175,7 @@
       {#if diagnosis}<KeyFixes detail={key} {diagnosis} {menu} />
       {:else}{@render menu()}{/if}
 
-      {#each alerts as item (item.code)}
-        <AttentionCard {item} {row} can={key.can} testid="keys" without={['release', 'window']} />
-      {/each}
+      {#if !diagnosis}{@render warnings(key)}{/if}
       <Prevention screen="keys" changes={diagnosis?.prevention ?? []} history={canTry ? history : undefined} />
     </div>
   {/if}
@@ -181,6 +185,7 @@
   {#if key}
     {@const row = key.row}
     {#if !detail.gone}
+      {#if diagnosis}{@render warnings(key)}{/if}
       <Fold testid="keys.details" label={isJobId ? 'Job and counts' : 'Owner, TTL and counts'}
         ><KeyFacts {key} job={blocker} /></Fold
       >

@@ -104,8 +104,7 @@ async function removeMany(selection: Selection<KeyRow>) {
   }
 }
 
-const statuses = async (row: KeyRow) =>
-  (await ask({ type: 'key', queue: row.queue, key: row.key, jobId: isJobId(row) })).can;
+const statuses = (row: KeyRow) => ask({ type: 'key', queue: row.queue, key: row.key, jobId: isJobId(row) });
 
 export const RELEASE: RowAction<KeyRow> = {
   id: 'release',

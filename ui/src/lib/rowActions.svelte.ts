@@ -23,8 +23,8 @@ export interface RowAction<Row> {
   can?: Action;
   /** Whether the action is offered only if the broker lists `can` for the row. */
   onlyIfListed?: boolean;
-  /** Asks the broker what is possible for a row. A menu waits for the first action that has this. */
-  statuses?: (row: Row) => Promise<ActionStatus[]>;
+  /** Asks the broker what is possible for a row, and optionally for its current form. A menu waits for the first action that has this. */
+  statuses?: (row: Row) => Promise<{ can: ActionStatus[]; current?: Row }>;
   /** The capability that the connection and the row's queue must have. */
   needs?: Capability;
   /** Menus draw a separator between actions of different groups. */

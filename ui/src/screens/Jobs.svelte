@@ -20,7 +20,7 @@
   import JobBulkDialog from '../jobs/JobBulkDialog.svelte';
   import { JOB_ACTIONS, askForMany, byState, jobName, matching } from '../jobs/jobActions.svelte';
   import JobDetails from '../jobs/JobDetails.svelte';
-  import { stateWord } from '../jobs/jobSummary';
+  import { hasLostWorker, stateWord } from '../jobs/jobSummary';
   import LeaseLeft from '../jobs/LeaseLeft.svelte';
   import MatchText from '../jobs/MatchText.svelte';
   import { REMOVED, jobKey } from '../jobs/removed';
@@ -293,7 +293,7 @@
     {:else if column === 'queue'}<span class="t2"><QueueName id={row.queue} /></span>
     {:else if column === 'state'}<WordMark
         word={stateWord(row)}
-        quiet={row.state !== 'failed' && !row.disconnectedAt}
+        quiet={row.state !== 'failed' && !hasLostWorker(row)}
       />
     {:else if column === 'key'}
       {#if row.key}

@@ -39,7 +39,8 @@
   const shown = $derived(rows.slice(-limit));
   const times = $derived.by(() => {
     let anchor = -Infinity;
-    return shown.map(({ at }) => {
+    return shown.map(({ at, isUntimed }) => {
+      if (isUntimed) return '';
       if (at === undefined) return 'now';
       if (at - anchor < OFFSET_MAX_MS) return `+${took(at - anchor)}`;
       anchor = at;

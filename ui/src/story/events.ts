@@ -5,11 +5,15 @@ import { count, plural } from '../lib/format';
 
 export interface Row extends StoryEvent {
   stack?: string | null;
+  /** Whether `at` only orders the row, because its time is unknown. */
+  isUntimed?: boolean;
 }
 
 const ROWS_MAX = 7;
 /** The newest rows, which are never folded. */
 const LATEST_ROWS = 4;
+/** The newest failures, which are never folded either. */
+const LATEST_FAILURES = 3;
 const COUNTED: [StoryEventKind, string][] = [
   ['created', 'new job'],
   ['replaced', 'replacement'],
@@ -43,13 +47,14 @@ function folded(rows: Row[]): Row[] {
   ];
 }
 
-/** Folds the rows that are neither the first, nor the `selected` add, nor among the newest. */
+/** Folds the rows that are neither the first, nor the `selected` add, nor among the newest rows or failures. */
 export function shorten(rows: Row[], selected: number | null): Row[] {
   if (rows.length <= ROWS_MAX) return rows;
+  const failures = rows.filter((row) => row.kind === 'failed').slice(-LATEST_FAILURES);
   const shown: Row[] = [];
   let stretch: Row[] = [];
   for (const [index, row] of rows.entries()) {
-    if (index === 0 || index >= rows.length - LATEST_ROWS || row.seq === selected) {
+    if (index === 0 || index >= rows.length - LATEST_ROWS || row.seq === selected || failures.includes(row)) {
       shown.push(...folded(stretch), row);
       stretch = [];
     } else stretch.push(row);

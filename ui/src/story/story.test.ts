@@ -11,11 +11,11 @@ test('a period in the text of a user ends no sentence', () => {
   expect(sentencesOf('')).toEqual([]);
 });
 
-test('a long history keeps its first, selected and newest events, and loses none', () => {
+test('a long history keeps its first, selected and newest events and its newest failures, and loses none', () => {
   const rows: Row[] = Array.from({ length: 40 }, (_, seq) => ({
     at: seq,
     seq,
-    kind: seq === 3 ? 'failed' : 'duplicate',
+    kind: [3, 21, 22, 23].includes(seq) ? 'failed' : 'duplicate',
     text: `${seq}`,
   }));
   const shown = shorten(rows, 20);
@@ -23,7 +23,10 @@ test('a long history keeps its first, selected and newest events, and loses none
     '0',
     '19 more events',
     '20',
-    '15 more events',
+    '21',
+    '22',
+    '23',
+    '12 more events',
     '36',
     '37',
     '38',

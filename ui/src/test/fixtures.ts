@@ -351,10 +351,6 @@ export function jobDetail(row: JobRow, over: Partial<JobDetail> = {}): JobDetail
           },
         ]
       : [],
-    timeline: [
-      { at: createdAt, label: 'added', text: 'By node #2.', addSeq: 790 },
-      { at: createdAt + 8000, label: 'absorbed an add', text: 'TTL set to 60 s again.', addSeq: 812 },
-    ],
     logs: [{ at: NOW - 9000, level: 'info', text: 'connecting to db' }],
     raw: text(`{\n  "id": "${row.id}"\n}`),
     can: [

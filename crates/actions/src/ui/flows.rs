@@ -4,10 +4,10 @@ use crate::ui::{Applied, RowSource, failed_change};
 use onceover_backend::{self as backend, Capability, Flow, Job, JobState, Plan, RemoveFlow, join_list};
 use onceover_explain::api::result::{Outcome, done, not_found, refused};
 use onceover_explain::api::view::{Action, ApiError, ChangePreview, FlowJob, FlowView, RefusalCode};
+use onceover_explain::changes::job_names::{first_names, queues_of};
 use onceover_explain::query::limits::SAMPLE_ROWS;
 use onceover_explain::query::plan_store::Subject;
 use onceover_explain::rows::flow as tree;
-use onceover_explain::text::job_names::{first_names, queues_of};
 use onceover_explain::text::plan::joined;
 use onceover_explain::text::words::{code, count, plural};
 use std::collections::BTreeMap;
@@ -75,7 +75,7 @@ pub async fn remove(source: &dyn RowSource, plan_id: Option<&str>, id: String) -
     let jobs = plan.jobs.clone();
     Ok(match source.backend().remove_flow(plan).await {
         Ok(backend::Outcome::Applied) => {
-            source.refresh(Applied::Jobs(&jobs)).await;
+            source.refresh(Applied::Removal(&jobs)).await;
             done(format!("Removed the flow, with {}.", plural(jobs.len() as u64, "job")))
         }
         Ok(backend::Outcome::Refused(reason)) => refused(RefusalCode::NotPossible, reason),

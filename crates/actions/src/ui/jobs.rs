@@ -140,7 +140,8 @@ async fn run(
         };
     let unseen_consequences = joined(notes(&plan.targets, &[], |job| job.id.clone())).filter(|_| plan_id.is_none());
     let report = require_write_access(jobs::apply(source.backend(), plan, |_| true, |_, _| {}).await)?;
-    source.refresh(Applied::Jobs(&report.applied)).await;
+    let applied = if change == JobChange::Remove { Applied::Removal } else { Applied::Jobs };
+    source.refresh(applied(&report.applied)).await;
 
     let mut message = jobs::summary_with_missing(&report, change, gone.len());
     if has_more {

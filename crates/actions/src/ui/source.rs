@@ -59,6 +59,7 @@ pub enum FoundKey {
 /// A change that was sent to the backend.
 pub enum Applied<'a> {
     Jobs(&'a [Job]),
+    Removal(&'a [Job]),
     Release(&'a Report<Key>),
     Restore(&'a [Key]),
     KeyTtl(&'a Key),

@@ -32,8 +32,6 @@ pub const WHY_SEARCH_TIME_MAX: Duration = Duration::from_secs(2);
 pub const WHY_QUEUES_MIN: usize = 20;
 /// Newest adds with the text, in all queues, that the search takes into account.
 pub const WHY_KNOWN_ADDS_MAX: usize = 200;
-/// Adds shown in a job's timeline.
-pub const JOB_ADDS_MAX: usize = 100;
 /// Bytes of text shown for one payload.
 pub const TEXT_BYTES_MAX: usize = 64 * 1024;
 /// Characters in a row's payload preview.

@@ -3,7 +3,6 @@
 use crate::text::queue_health::owner_age;
 use crate::text::words::{self, capitalize, code, duration, plural, remaining_time, visible};
 use onceover_backend::{Assumption, Doubt, JobState, Key, KeyHealth, KeyKind, Owner, StuckReason, Verdict};
-use onceover_engine::model::job_state::JobState as EngineState;
 use onceover_engine::time::Millis;
 
 /// Describes the job that holds a key, and says so if the key is stuck.
@@ -206,31 +205,21 @@ pub fn time_left(key: &Key) -> String {
 
 /// Describes the effect of releasing the key, with or without discarding its deferred add.
 pub fn release(key: &Key, discard_deferred: bool) -> String {
+    release_by_label(key, discard_deferred, code, None)
+}
+
+/// Works like [`release`], with a label for the owner's ID and the name of its worker.
+pub fn release_by_label(
+    key: &Key,
+    discard_deferred: bool,
+    label: impl Fn(&str) -> String,
+    worker: Option<&str>,
+) -> String {
     let text = code(&key.key);
     let Some(owner) = &key.owner else {
         return format!("No job holds {text}. The leftover deferred add will be discarded.");
     };
-    let id = code(&owner.id);
-    let time = key.ttl_ms.map(millis);
-    let effect = |state| release_effect(&id, &text, state, None, time);
-    let consequence = match owner.state {
-        JobState::Waiting => effect(Some(EngineState::Waiting)),
-        JobState::Prioritized => effect(Some(EngineState::Prioritized)),
-        JobState::Delayed => effect(Some(EngineState::Delayed)),
-        JobState::Active => effect(Some(EngineState::Active)),
-        JobState::WaitingChildren => effect(Some(EngineState::WaitingChildren)),
-        JobState::Completed => effect(Some(EngineState::Completed)),
-        JobState::Failed => effect(Some(EngineState::Failed)),
-        JobState::Gone => effect(None),
-        JobState::OtherJob => {
-            format!(
-                "Job {id} does not reference this key and is not affected. The next add with key {text} creates a new job immediately."
-            )
-        }
-        JobState::InNoList => format!(
-            "Job {id} has no state and will never run. The next add with key {text} creates a new job immediately."
-        ),
-    };
+    let consequence = release_effect(&label(&owner.id), &text, owner.state, worker, key.ttl_ms.map(millis));
     let consequence = if key.has_blocking_job_id() { consequence + &job_id_remains(&owner.id) } else { consequence };
     match (key.has_deferred_add, discard_deferred) {
         (false, _) => consequence,
@@ -248,19 +237,13 @@ pub fn job_id_remains(id: &str) -> String {
 }
 
 /// Follows the description of a release whose owner has a deferred add.
-pub const DEFERRED_ADD_REMAINS: &str = " A deferred add remains, and is sent when the current job finishes.";
+const DEFERRED_ADD_REMAINS: &str = " A deferred add remains, and is sent when the current job finishes.";
 
 /// Follows the description of a release that cuts a TTL short.
 pub const EARLY_RELEASE_RISK: &str = " Release the key only if it is safe to repeat the work before the TTL expires.";
 
-/// Describes what a release means for the owner and for the next add. `state` is `None` if the owner no longer exists.
-pub fn release_effect(
-    owner: &str,
-    key: &str,
-    state: Option<EngineState>,
-    worker: Option<&str>,
-    time_left: Option<Millis>,
-) -> String {
+/// Describes what a release means for the owner and for the next add.
+fn release_effect(owner: &str, key: &str, state: JobState, worker: Option<&str>, time_left: Option<Millis>) -> String {
     let second = format!("The next add with key {key} creates a second job");
     let finished = |status: &str| {
         let wait = time_left.map_or_else(String::new, |time| format!(" instead of after {}", remaining_time(time)));
@@ -268,22 +251,24 @@ pub fn release_effect(
         format!("Job {owner} {status}. The next add with key {key} creates a new job immediately{wait}.{risk}")
     };
     match state {
-        Some(EngineState::Active) => {
+        JobState::Active => {
             let on = worker.map_or_else(String::new, |worker| format!(" on worker {}", code(worker)));
             format!("Releasing the key does not stop job {owner}{on}. {second}, and both may run at the same time.")
         }
-        Some(EngineState::Delayed) => {
+        JobState::Delayed => {
             format!("Job {owner} stays delayed. {second}, which may run before job {owner}.")
         }
-        Some(EngineState::WaitingChildren) => {
+        JobState::WaitingChildren => {
             format!("Job {owner} keeps waiting for its children. {second}, which may run before job {owner}.")
         }
-        Some(EngineState::Waiting | EngineState::Prioritized) => {
+        JobState::Waiting | JobState::Prioritized => {
             format!("Job {owner} stays in the queue. {second}, and both will run.")
         }
-        Some(EngineState::Completed) => finished("has completed"),
-        Some(EngineState::Failed) => finished("has failed permanently"),
-        None => finished("no longer exists"),
+        JobState::Completed => finished("has completed"),
+        JobState::Failed => finished("has failed permanently"),
+        JobState::Gone => finished("no longer exists"),
+        JobState::OtherJob => finished("does not reference this key and is not affected"),
+        JobState::InNoList => finished("has no state and will never run"),
     }
 }
 

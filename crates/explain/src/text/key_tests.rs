@@ -86,3 +86,44 @@ fn a_blocked_add_shows_that_a_failed_job_id_is_stuck() {
     assert!(holder(&id).starts_with("May be stuck: "));
     assert_eq!(blocking_holder(&id, 0), "Stuck: job 7 has failed. Its ID stays in use until the job is removed.");
 }
+
+#[test]
+fn release_describes_the_owner_and_the_next_add() {
+    let cases = [
+        (
+            JobState::Waiting,
+            "Job …a1b2c3 stays in the queue. The next add with key `k` creates a second job, and both will run.",
+        ),
+        (
+            JobState::Prioritized,
+            "Job …a1b2c3 stays in the queue. The next add with key `k` creates a second job, and both will run.",
+        ),
+        (
+            JobState::Delayed,
+            "Job …a1b2c3 stays delayed. The next add with key `k` creates a second job, which may run before job …a1b2c3.",
+        ),
+        (
+            JobState::WaitingChildren,
+            "Job …a1b2c3 keeps waiting for its children. The next add with key `k` creates a second job, which may run before job …a1b2c3.",
+        ),
+        (
+            JobState::Active,
+            "Releasing the key does not stop job …a1b2c3 on worker `mailer-1`. The next add with key `k` creates a second job, and both may run at the same time.",
+        ),
+        (
+            JobState::Completed,
+            "Job …a1b2c3 has completed. The next add with key `k` creates a new job immediately instead of after 41s. Release the key only if it is safe to repeat the work before the TTL expires.",
+        ),
+        (
+            JobState::Failed,
+            "Job …a1b2c3 has failed permanently. The next add with key `k` creates a new job immediately instead of after 41s. Release the key only if it is safe to repeat the work before the TTL expires.",
+        ),
+        (
+            JobState::Gone,
+            "Job …a1b2c3 no longer exists. The next add with key `k` creates a new job immediately instead of after 41s. Release the key only if it is safe to repeat the work before the TTL expires.",
+        ),
+    ];
+    for (state, text) in cases {
+        assert_eq!(release_effect("…a1b2c3", "`k`", state, Some("mailer-1"), Some(Millis(41_000))), text);
+    }
+}

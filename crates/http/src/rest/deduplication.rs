@@ -104,7 +104,7 @@ async fn all_keys(rest: &Rest, uri: &Uri, systems: Systems, queue: Option<&str>)
     // bunqueue rejects many names that BullMQ allows.
     let has_bunqueue = systems == Systems::All && decode(&call.frame()).result.is_ok();
     let mut page = if has_bunqueue { read_keys(rest, &call).await? } else { json!({ "now": rest.broker.now() }) };
-    let (keys, total) = (Keys::read(&rest.server, queue).await?, page["total"].as_u64().unwrap_or(0) as usize);
+    let (keys, total) = (Keys::read(&rest.server, systems, queue).await?, page["total"].as_u64().unwrap_or(0) as usize);
     if cursor.is_some() || page["next"].is_null() {
         let own = page["keys"].as_array().filter(|_| cursor.is_none()).cloned().unwrap_or_default();
         let (rows, next) = keys

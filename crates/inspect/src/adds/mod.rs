@@ -6,4 +6,3 @@ pub(crate) mod flow;
 pub mod lost;
 pub(crate) mod row;
 pub(crate) mod search;
-mod since;

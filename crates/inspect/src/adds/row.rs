@@ -1,24 +1,16 @@
-//! The facts, list rows and detail view of add log entries. Pagination is in `search.rs`.
-
-use crate::adds::{lost, since};
-use crate::query::core_access::read_core;
-use crate::query::data::{can_replay, full_payload};
+//! The facts, list rows and responses of add log entries. Pagination is in `search.rs`.
 
 use onceover_backend::scripted::is_uuid;
 use onceover_broker::observe::add_log::{AddEntry, AddSource, LoggedAdd};
-use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::fault::Fault;
-use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
-use onceover_explain::api::result::add_not_found;
-use onceover_explain::api::view::{AddDetail, AddRow, ApiError, BulkPosition, Chip, FactKind, IdKind};
+use onceover_explain::api::view::{AddRow, BulkPosition, Chip, FactKind, IdKind};
 use onceover_explain::payload;
 use onceover_explain::rows::add::{AddFacts, explain_invalid_add};
 use onceover_explain::rows::remote::add_row;
-use onceover_explain::rows::values::{Data, Id, Queue, payload_text};
-use onceover_explain::text::options::requested;
+use onceover_explain::rows::values::{Data, Id, Queue};
 use onceover_explain::text::record::end_view;
 use onceover_explain::text::{decision, words};
 use std::cell::Cell;
@@ -124,76 +116,8 @@ pub fn short_row(entry: &AddEntry) -> AddRow {
     AddRow { id_text: id.unwrap_or(row.id_text), job_id: job.or(row.job_id), cut, ..row }
 }
 
-/// Returns the detail view of an add, or `NotFound` if it is no longer in the log.
-pub async fn get_detail(broker: &BrokerHandle, seq: u64) -> Result<AddDetail, ApiError> {
-    read_core(broker, move |core| read_snapshot(core, seq)).await?.map(detail).ok_or_else(|| add_not_found(seq))
-}
-
-/// The data for a detail view, copied from the core thread.
-struct AddSnapshot {
-    revision: u64,
-    now: Timestamp,
-    entry: AddEntry,
-    data: Option<Payload>,
-    owner_data: Option<Payload>,
-    since: Option<String>,
-    is_job_gone: bool,
-    is_replayed: bool,
-}
-
-/// Copies an entry and its payloads. Runs on the core thread.
-fn read_snapshot(core: &CoreView<'_>, seq: u64) -> Option<AddSnapshot> {
-    let entry = core.add_log.get(seq)?.clone();
-    let data = full_payload(core, &entry);
-    let owner_data = lost::owner_data(core, &entry);
-    let since = entry.decided().and_then(|record| since::changes(core, seq, record).describe());
-    let job = entry.decided().and_then(|record| record.decision.generation);
-    let is_job_gone = job.is_some_and(|job| core.engine.job_by_generation(job).is_none());
-    Some(AddSnapshot {
-        revision: core.revision,
-        now: core.now,
-        entry,
-        data,
-        owner_data,
-        since,
-        is_job_gone,
-        is_replayed: core.add_log.is_replayed(seq),
-    })
-}
-
-/// Formats the detail view. Runs off the core thread.
-fn detail(snapshot: AddSnapshot) -> AddDetail {
-    let AddSnapshot { revision, now, entry, data, owner_data, since, is_job_gone, is_replayed } = snapshot;
-    let row = row(&entry);
-    let record = entry.decided();
-    let (key_before, key_after) = record.map_or((None, None), decision::key_states);
-    let asked = match &entry.add {
-        LoggedAdd::Decided(record) => requested(&record.add, record.bulk.is_some()),
-        LoggedAdd::Invalid(_) | LoggedAdd::Scripted(_) => Vec::new(),
-    };
-    let available_data = data.as_ref().or(record.and_then(|record| record.add.data.as_ref()));
-    AddDetail {
-        revision,
-        now: now.0,
-        asked,
-        since,
-        is_job_gone,
-        is_replayed,
-        steps: vec![row.why.clone()],
-        key_before,
-        key_after,
-        data: available_data.map(|data| payload_text(data, entry.data_bytes)),
-        owner_data: owner_data.map(|data| payload_text(&data, data.len())),
-        answered: format_response(&entry),
-        advice: decision::advice(&entry.to_add()),
-        trial: decision::advised_trial(&entry.to_add()),
-        can: vec![can_replay(&entry, data.is_some())],
-        row,
-    }
-}
-
 /// Reconstructs the response that the client received, without `reqId`. For a bulk add, only this entry's ID is shown.
-fn format_response(entry: &AddEntry) -> String {
+pub fn format_response(entry: &AddEntry) -> String {
     let quote = payload::quoted;
     let record = match &entry.add {
         LoggedAdd::Scripted(_) => return String::new(),

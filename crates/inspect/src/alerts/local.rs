@@ -1,11 +1,12 @@
 //! Checks the local broker for alerts periodically, and reports them to the UI, webhooks and the host program.
 
 use crate::alerts::local_findings::{LocalFindings, unlisted_queues};
-use crate::alerts::local_jobs::{stuck_parent_ids, waiting_demo_jobs};
+use crate::alerts::local_jobs::waiting_demo_jobs;
 use crate::alerts::local_keys::{self, WatchedKeys};
 use crate::history::charts;
 use crate::keys::health::{Health, HealthCache};
 use crate::query::core_access::{broker_error, read_core};
+use crate::query::local_key::stuck_ids;
 use crate::query::local_queue;
 use crate::server::LocalServer;
 use onceover_actions::patterns::rejected_adds;
@@ -279,7 +280,7 @@ impl Local {
             let totals = core.engine.totals_of(&view.name);
             let waiting = Some(queue.waiting());
             let (mut keys, streaks) = keys.remove(&view.id).unwrap_or_default();
-            keys.extend(stuck_parent_ids(core, &view));
+            keys.extend(stuck_ids(core, &view).into_iter().map(|(_, id)| id));
             queue.counts.insert(
                 JobState::Waiting,
                 queue.count(JobState::Waiting).saturating_sub(waiting_demo_jobs(core, &view)),

@@ -1,11 +1,9 @@
 //! Reads the few jobs of the local broker that an alert check needs, without scanning a queue.
 
-use crate::query::local_key;
-use onceover_backend::Key;
 use onceover_backend::record::RunOutcome;
 use onceover_backend::runs::{EVIDENCE_MS, EndedRun, short_error};
 use onceover_broker::CoreView;
-use onceover_engine::api::view::{BlockerCache, JobsQuery, QueueView, ScanAction};
+use onceover_engine::api::view::{JobsQuery, QueueView, ScanAction};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
 
@@ -41,18 +39,6 @@ pub fn recently_failed(core: &CoreView<'_>, queue: &QueueView) -> Vec<EndedRun> 
         });
     }
     failed
-}
-
-/// Returns the stuck custom IDs among the first jobs that wait for other jobs.
-pub fn stuck_parent_ids(core: &CoreView<'_>, queue: &QueueView) -> Vec<Key> {
-    let (mut blockers, mut ids) = (BlockerCache::default(), Vec::new());
-    if queue.counts.waiting_children > 0 {
-        core.engine.jobs_page(&query(queue, JobState::WaitingChildren), core.now, &mut |job| {
-            ids.extend(job.has_custom_id.then(|| local_key::job_id(core, job, &mut blockers)).filter(Key::is_stuck));
-            ScanAction::Include
-        });
-    }
-    ids
 }
 
 fn query(queue: &QueueView, state: JobState) -> JobsQuery {

@@ -25,12 +25,15 @@ pub type WatchedKeys = HashMap<(Arc<str>, Arc<str>), Option<i64>>;
 /// The notable keys of each queue, and those whose jobs keep being replaced.
 pub type KeysByQueue = BTreeMap<QueueId, (Vec<Key>, Vec<Streak>)>;
 
-/// Counts the stuck keys in each queue.
+/// Counts the stuck keys and job IDs in each queue.
 pub fn stuck_keys(core: &CoreView<'_>) -> BTreeMap<QueueId, u64> {
     let (inspector, mut stuck) = (KeyInspector::new(core), BTreeMap::new());
     for key in recent_and_at_risk(core).into_values() {
         let is_stuck = inspector.codes(key, core.engine.job_by_generation(key.owner)).is_stuck();
         *stuck.entry(key.queue).or_default() += u64::from(is_stuck);
+    }
+    for queue in core.engine.queues() {
+        *stuck.entry(queue.id).or_default() += local_key::stuck_ids(core, &queue).len() as u64;
     }
     stuck
 }

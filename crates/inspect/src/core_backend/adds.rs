@@ -1,7 +1,7 @@
 //! Reads the add log's bunqueue entries as a backend reports them, without their payloads.
 
 use crate::core_backend::read;
-use onceover_backend::{Add, Omission, Page, Pages, Result, async_trait};
+use onceover_backend::{Add, Content, Omission, Page, Pages, Result, async_trait};
 use onceover_broker::BrokerHandle;
 use onceover_broker::observe::add_log::{AddEntry, LoggedAdd};
 use onceover_explain::text::decision::logged_sentence;
@@ -55,6 +55,7 @@ pub fn describe(entry: &AddEntry) -> Add {
     };
     Add {
         explanation: Some(explanation),
+        data: Some(Content::not_loaded(Some(entry.data_bytes as u64))),
         client: Some(entry.client_label()),
         rounded_field: entry.decided().and_then(|record| record.add.rounded()).map(|rounded| rounded.field.clone()),
         ..entry.to_add()

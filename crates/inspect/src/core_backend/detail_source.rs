@@ -1,9 +1,13 @@
 //! Finds the bunqueue key, job or add that the UI asks about, through the engine's indexes.
 
-use crate::core_backend::{CoreRows, adds};
+use crate::core_backend::{CoreRows, add, adds, job, key};
+use crate::jobs::detail::job_not_found;
 use crate::query::core_access::read_core;
 use crate::query::local_key;
 use onceover_actions::ui::details::DetailSource;
+use onceover_actions::ui::details::add::OpenedAdd;
+use onceover_actions::ui::details::job::OpenedJob;
+use onceover_actions::ui::details::key::OpenedKey;
 use onceover_actions::why::bare_text;
 use onceover_actions::why::recent::is_rule_key_with;
 use onceover_actions::why::server::Known;
@@ -19,6 +23,22 @@ use std::collections::BTreeSet;
 impl DetailSource for CoreRows {
     fn queue_name(&self, id: &str) -> String {
         id.to_owned()
+    }
+
+    async fn read_job(&self, id: &str) -> Result<OpenedJob, ApiError> {
+        let parsed = JobId::parse(id);
+        let found = read_core(&self.broker, move |core| Some(job::open(core, core.engine.job_by_id(&parsed)?)));
+        found.await?.ok_or_else(|| job_not_found(id))
+    }
+
+    async fn read_key(&self, queue: &str, text: &str, is_job_id: bool) -> Result<Option<OpenedKey>, ApiError> {
+        let queue = queue.to_owned();
+        let text = text.to_owned();
+        read_core(&self.broker, move |core| key::open(core, &queue, &text, is_job_id)).await
+    }
+
+    async fn read_add(&self, seq: u64) -> Result<OpenedAdd, ApiError> {
+        add::open(&self.broker, seq).await
     }
 
     async fn known(&self, text: &str) -> Result<Known, ApiError> {

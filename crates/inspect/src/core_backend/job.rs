@@ -1,6 +1,11 @@
 //! Describes one bunqueue job as a backend would.
 
 use crate::core_backend::{queued, read};
+use crate::jobs::{allowed, detail, family, row};
+use crate::query::key_alerts::KeyInspector;
+use crate::query::local_queue;
+use onceover_actions::ui::details::job::OpenedJob;
+use onceover_actions::ui::details::lifecycle::FirstWait;
 use onceover_backend::record::{Run, RunOutcome};
 use onceover_backend::{self as backend, Content, JobDetail, Result};
 use onceover_broker::observe::job_record::Worker;
@@ -10,7 +15,9 @@ use onceover_engine::model::job::{Blob, FailureReason, Job, TimelineEntry};
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState as State;
 use onceover_engine::model::limits::TIMELINE_MAX;
-use onceover_explain::query::job_errors::{attempt_errors, finish_time, last_error_message};
+use onceover_explain::api::view::Action;
+use onceover_explain::query::job_errors::{finish_time, last_error_message};
+use onceover_wire::markers::with_current_markers;
 
 const CHILDREN_MAX: usize = 1_000;
 
@@ -20,12 +27,48 @@ pub async fn find(broker: &BrokerHandle, id: &str) -> Result<Option<JobDetail>> 
     Ok(found.map(|(detail, data)| JobDetail { job: queued::with_data((detail.job, data)), ..detail }))
 }
 
+pub fn open(core: &CoreView<'_>, job: &Job) -> OpenedJob {
+    let (detail, data) = describe(core, job);
+    let has_heartbeat = job.delivery.is_some() && job.started_at != Some(job.last_heartbeat);
+    OpenedJob {
+        detail,
+        row: row::row(core, &KeyInspector::new(core), job),
+        values: detail::values(core, job, data.as_deref()),
+        first_wait: first_wait(job),
+        is_in_flow: core.engine.is_in_flow(job),
+        family: family::family(core, job),
+        add_seq: core.add_log.creator(job.generation).map(|entry| entry.seq),
+        queue: local_queue::find(core, &job.spec.queue),
+        heartbeat_at: has_heartbeat.then_some(job.last_heartbeat.0),
+        generation: job.generation.0,
+        data_mark: detail::data_version(job),
+        own_actions: allowed::statuses(core, job, &[Action::Return, Action::Fail, Action::Edit, Action::Replay]),
+    }
+}
+
+fn first_wait(job: &Job) -> FirstWait {
+    let mut steps = job.timeline();
+    let first_run = steps.iter().position(|step| step.state == State::Active);
+    steps.truncate(first_run.unwrap_or(steps.len()));
+    if let Some(blocked) = steps.iter().rposition(|step| step.state == State::WaitingChildren) {
+        return FirstWait::Children { until: steps.get(blocked + 1).map(|step| step.at.0) };
+    }
+    let Some(delayed) = steps.iter().rposition(|step| step.state == State::Delayed) else { return FirstWait::Nothing };
+    // A retry overwrites the due time.
+    let due = if first_run.is_some() { job.created_at.plus(job.spec.delay) } else { job.run_at };
+    let ready_at = steps.get(delayed + 1).map_or(due, |promoted| due.min(promoted.at));
+    FirstWait::Delay { ms: ready_at.since(job.created_at).0 }
+}
+
 /// Returns the payload separately. The options, the result and the log are not loaded, because JSON cannot express them exactly.
 pub fn describe(core: &CoreView<'_>, job: &Job) -> (JobDetail, Option<Payload>) {
-    let (row, data) = queued::describe(core, job);
+    let (mut row, mut data) = queued::describe(core, job);
+    if let Some(Blob::InMemory(as_sent)) = with_current_markers(job) {
+        data = Some(as_sent);
+    }
+    row.links.depends_on = job.depends_on().iter().take(CHILDREN_MAX).map(ToString::to_string).collect();
     let (runs, omitted_runs) = runs(core, job);
-    let errors =
-        attempt_errors(job).into_iter().rev().map(|error| format!("{}\n{}", error.message, error.stack).into());
+    let stack = job.rare().map(|rare| rare.stacktrace.join("\n")).filter(|stack| !stack.is_empty());
     let detail = JobDetail {
         job: backend::Job {
             counts_only_failures: true,
@@ -41,7 +84,7 @@ pub fn describe(core: &CoreView<'_>, job: &Job) -> (JobDetail, Option<Payload>) 
         worker: runs.last().and_then(|run| run.worker.clone()),
         is_locked: job.delivery.is_some(),
         stalls: Some(job.stall_count.into()),
-        errors: errors.collect(),
+        errors: Vec::from_iter(stack.map(Content::from)),
         logs: Vec::new(),
         logs_total: job.rare().map_or(0, |rare| rare.logs.len() as u64),
         parent: job.parent_id().map(ToString::to_string),

@@ -1,11 +1,13 @@
 //! The local broker's bunqueue queues as a backend, so that the UI changes them through the same plans and previews as a connection.
 
-pub mod adds;
+mod add;
+mod adds;
 mod detail_source;
 mod flows;
-pub mod job;
+mod job;
 mod jobs;
-pub mod keys;
+mod key;
+mod keys;
 mod purge;
 mod queued;
 mod row_source;

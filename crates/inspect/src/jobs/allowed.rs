@@ -9,21 +9,8 @@ use onceover_engine::model::key::KeyEntry;
 use onceover_explain::api::view::{Action, ActionStatus};
 use onceover_explain::text::words::{backend_state, code, short_id};
 
-/// Returns the status of every job action.
-pub fn statuses(core: &CoreView<'_>, job: &Job) -> Vec<ActionStatus> {
-    use Action::{Edit, Fail, Promote, Remove, Replay, Retry, Return};
-    let status = |action| {
-        let reason = refusal(core, action, job);
-        ActionStatus { action, allowed: reason.is_none(), reason }
-    };
-    let mut statuses = [Retry, Promote, Edit, Return, Fail, Remove, Replay].map(status).to_vec();
-    if core.engine.is_in_flow(job) {
-        statuses.push(ActionStatus::new(
-            Action::RemoveFlow,
-            job.delivery.as_ref().map(|_| "The job is active.".to_owned()),
-        ));
-    }
-    statuses
+pub fn statuses(core: &CoreView<'_>, job: &Job, actions: &[Action]) -> Vec<ActionStatus> {
+    actions.iter().map(|&action| ActionStatus::new(action, refusal(core, action, job))).collect()
 }
 
 /// Returns why the job does not allow the action, or `None` if it does.

@@ -1,35 +1,23 @@
-//! Job details: payload, result, timestamps, errors, timeline, logs and allowed actions.
+//! Formats the values of a bunqueue job: its payload, result, errors, log and record.
 
-use crate::jobs::allowed;
-use crate::jobs::family::{blocker, family};
-use crate::jobs::lifecycle::life_spans;
 use crate::jobs::record::record;
-use crate::jobs::row::row;
 use crate::query::core_access::read_core;
 use crate::query::data::job_data;
-use crate::query::key_alerts::KeyInspector;
-
+use onceover_actions::ui::details::job_values::JobValues;
 use onceover_backend::record::RunOutcome;
 use onceover_broker::{BrokerHandle, CoreView};
-use onceover_engine::model::fault::Fault;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Blob, Job};
 use onceover_engine::model::job_spec::Payload;
-use onceover_engine::model::job_state::JobState;
 use onceover_explain::api::request::JobPart;
 use onceover_explain::api::result::not_found;
-use onceover_explain::api::view::{ApiError, JobDetail, JobError, LogLine, Text, TimeEntry, TimelineEntry};
+use onceover_explain::api::view::{ApiError, JobError, LogLine, Text};
 use onceover_explain::payload;
-use onceover_explain::query::job_errors::{attempt_errors, finish_time};
-use onceover_explain::query::limits::{JOB_ADDS_MAX, LOG_SCAN_MAX, TEXT_BYTES_MAX};
+use onceover_explain::query::job_errors::attempt_errors;
+use onceover_explain::query::limits::TEXT_BYTES_MAX;
 use onceover_explain::rows::values::payload_text;
 use onceover_explain::text::options::options;
-use onceover_explain::text::{notes, words};
-
-pub async fn get(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiError> {
-    let missing = job_not_found(&id);
-    read_core(broker, move |core| find(core, &id)).await?.ok_or(missing)
-}
+use onceover_explain::text::words;
 
 /// Returns one part of a job without truncation, as editable JSON that round-trips or, with `plain`, as plain JSON.
 pub async fn text(broker: &BrokerHandle, id: String, part: JobPart, plain: bool) -> Result<Text, ApiError> {
@@ -41,35 +29,18 @@ pub fn job_not_found(id: &str) -> ApiError {
     not_found(format!("Job {} no longer exists.", words::code(id)))
 }
 
-fn find(core: &CoreView<'_>, id: &str) -> Option<JobDetail> {
-    let job = core.engine.job_by_id(&JobId::parse(id))?;
-    let data = job_data(core, job.generation);
+pub fn values(core: &CoreView<'_>, job: &Job, data: Option<&[u8]>) -> JobValues {
     let result = result(core, job);
-    Some(JobDetail {
-        note: None,
-        blocker: blocker(core, job),
-        revision: core.revision,
-        now: core.now.0,
-        row: row(core, &KeyInspector::new(core), job),
-        priority: job.priority,
-        options: options(&job.spec, job.dedup_key.as_deref()),
-        times: times(core, job),
-        life: life_spans(core, job),
-        in_flow: core.engine.is_in_flow(job),
-        family: family(core, job),
-        generation: job.generation.0,
-        data_mark: data_version(job),
-        add_seq: core.add_log.creator(job.generation).map(|entry| entry.seq),
-        progress: progress(job),
-        raw: truncated_record(core, job, data.as_deref(), result.as_deref()),
-        data: data.as_deref().map_or_else(empty_text, |data| payload_text(data, data.len())),
+    JobValues {
+        data: data.map_or_else(empty_text, |data| payload_text(data, data.len())),
         result: result.as_deref().map(|result| payload_text(result, result.len())),
+        options: options(&job.spec, job.dedup_key.as_deref()),
+        progress: progress(job),
         errors: errors(core, job),
-        timeline: timeline(core, job),
         logs: job.rare().map_or_else(Vec::new, |rare| rare.logs.iter().map(log_line).collect()),
+        raw: truncated_record(core, job, data, result.as_deref()),
         not_loaded: Vec::new(),
-        can: allowed::statuses(core, job),
-    })
+    }
 }
 
 /// Returns `None` if the job does not exist, and for the parts that a local job's detail always includes.
@@ -135,68 +106,12 @@ fn result(core: &CoreView<'_>, job: &Job) -> Option<Payload> {
     }
 }
 
-fn times(core: &CoreView<'_>, job: &Job) -> Vec<TimeEntry> {
-    let delayed = job.state_name(core.now) == JobState::Delayed;
-    let has_heartbeat = job.delivery.is_some() && job.started_at != Some(job.last_heartbeat);
-    let times = [
-        ("created", Some(job.created_at)),
-        ("runs", Some(job.run_at).filter(|_| delayed)),
-        ("started", job.started_at),
-        ("last heartbeat", Some(job.last_heartbeat).filter(|_| has_heartbeat)),
-        ("finished", (!job.is_live()).then(|| finish_time(job))),
-    ];
-    let present = times.into_iter().filter_map(|(label, at)| Some((label, at?)));
-    present.map(|(label, at)| TimeEntry { label: label.to_owned(), at: at.0 }).collect()
-}
-
 fn progress(job: &Job) -> Option<String> {
     let message = job.rare().and_then(|rare| rare.progress_message.as_deref());
     match message {
         Some(message) => Some(format!("{}%: {message}", job.progress)),
         None => (job.progress > 0.0).then(|| format!("{}%", job.progress)),
     }
-}
-
-/// Merges the job's state changes with the adds that created or matched it, oldest first. At equal timestamps the add
-/// comes first, because it caused the change.
-fn timeline(core: &CoreView<'_>, job: &Job) -> Vec<TimelineEntry> {
-    let related = core.add_log.iter().take(LOG_SCAN_MAX).filter_map(|entry| {
-        let record = entry.decided()?;
-        let is_owner = record.decision.owner.as_ref().is_some_and(|owner| owner.generation == job.generation);
-        (record.decision.generation == Some(job.generation) || is_owner).then_some((entry.seq, record))
-    });
-    let adds = related.take(JOB_ADDS_MAX).map(|(seq, record)| {
-        let label = words::chip_label(words::chip(record.decision.code));
-        let sentence = onceover_explain::text::decision::logged_explanation(record).reason();
-        let (label, text) = match record.add.fault() {
-            Some(fault) => {
-                (format!("{label} ({})", notes::INJECTED_FAULT), format!("{sentence} {}", notes::fault(fault)))
-            }
-            None => (label.to_owned(), sentence),
-        };
-        TimelineEntry { at: record.at.0, label, text, add_seq: Some(seq) }
-    });
-    let mut entries: Vec<TimelineEntry> = adds.collect();
-    entries.reverse();
-    entries.extend(job.timeline().into_iter().map(|step| {
-        if step.is_redelivery() {
-            let label = format!("{} ({})", step.state.as_str(), notes::INJECTED_FAULT);
-            return TimelineEntry { at: step.at.0, label, text: notes::fault(Fault::Redeliver), add_seq: None };
-        }
-        let error = step.error.map(|error| error.lines().map(words::visible).collect::<Vec<_>>().join("\n"));
-        TimelineEntry {
-            at: step.at.0,
-            label: step.state.as_str().to_owned(),
-            text: match (step.attempt, error) {
-                (Some(attempt), Some(error)) => format!("Attempt {attempt}: {error}"),
-                (Some(attempt), None) => format!("Attempt {attempt}."),
-                (None, error) => error.unwrap_or_default(),
-            },
-            add_seq: None,
-        }
-    }));
-    entries.sort_by_key(|entry| entry.at);
-    entries
 }
 
 fn log_line(line: &onceover_engine::model::job::LogLine) -> LogLine {

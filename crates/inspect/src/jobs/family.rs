@@ -1,14 +1,10 @@
 //! A job's parent, children and dependencies, and the reason why it is blocked.
 
-use crate::query::local_key;
 use onceover_broker::CoreView;
-use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Job, StoredState};
-use onceover_explain::api::view::{BlockingJob, Family, JobState, Relative};
-use onceover_explain::query::job_errors::attempt_errors;
+use onceover_explain::api::view::{Family, JobState, Relative};
 use onceover_explain::query::limits::RELATIVES_SHOWN_MAX;
-use onceover_explain::text::blocker::{FailedJob, describe, no_children};
 use onceover_explain::text::words;
 use std::collections::HashSet;
 
@@ -25,23 +21,6 @@ pub fn family(core: &CoreView<'_>, job: &Job) -> Family {
         waits_for: dependencies.take(RELATIVES_SHOWN_MAX).map(|id| relative(core, id)).collect(),
         note: note(core, job, &pending),
     }
-}
-
-/// Finds the failed or missing job that keeps `job` waiting.
-pub fn blocker(core: &CoreView<'_>, job: &Job) -> Option<BlockingJob> {
-    if job.state == StoredState::Blocked
-        && job.children_ids().is_empty()
-        && core.engine.waits_for(job.generation).is_empty()
-    {
-        return Some(no_children());
-    }
-    let record = core.engine.blocker(job, &mut BlockerCache::default())?;
-    let failed = core.engine.job_by_id(&record.job_id).map(|child| FailedJob {
-        id: child.id.to_string(),
-        name: child.spec.name.to_string(),
-        error: attempt_errors(child).into_iter().next(),
-    });
-    Some(describe(&local_key::blocker(&record), failed))
 }
 
 fn relative(core: &CoreView<'_>, id: &JobId) -> Relative {

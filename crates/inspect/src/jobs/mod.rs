@@ -3,8 +3,7 @@
 pub(crate) mod actions;
 pub(crate) mod allowed;
 pub(crate) mod detail;
-mod family;
-pub(crate) mod lifecycle;
+pub(crate) mod family;
 mod record;
 pub(crate) mod removed;
 pub(crate) mod row;

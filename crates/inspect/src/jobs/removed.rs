@@ -2,6 +2,10 @@
 
 use crate::jobs::detail::job_not_found;
 use crate::query::core_access::{read_core, run_search};
+use onceover_actions::ui::Snapshot;
+use onceover_actions::ui::details::job::{OpenedJob, describe};
+use onceover_actions::ui::details::job_values::JobValues;
+use onceover_actions::ui::details::lifecycle::FirstWait;
 use onceover_backend::Content;
 use onceover_backend::record::RunOutcome;
 use onceover_broker::observe::add_log::{AddEntry, LoggedAdd};
@@ -9,14 +13,15 @@ use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::JobId;
 use onceover_explain::api::request::{JobsQuery, RemovedJobs};
 use onceover_explain::api::result::bad_request;
-use onceover_explain::api::view::{Action, ActionStatus, ApiError, JobDetail, JobKey, JobRow, JobsPage, Removal};
+use onceover_explain::api::view::{
+    Action, ActionStatus, ApiError, Family, JobDetail, JobKey, JobRow, JobsPage, Removal,
+};
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::limits::{LOG_STEP_MAX, PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
 use onceover_explain::rows::job::{Field, JobFacts, parse_filter};
 use onceover_explain::rows::values::{Data, Id, Queue, split_qualified_id};
 use onceover_explain::text::options::options;
 use onceover_explain::text::words::backend_state_view;
-use onceover_inspect_remote::removed_detail;
 use std::cell::Cell;
 
 /// Starts the cursor of a list, or the ID of a job, that goes by an add's sequence number.
@@ -196,10 +201,10 @@ fn row(entry: &AddEntry, facts: &JobFacts<'_>) -> JobRow {
 /// Returns the details of the newest removed job with this ID, or of `removed:SEQ`.
 pub async fn detail(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiError> {
     let missing = job_not_found(&id);
-    let (job, row, options, can, revision, now) = read_core(broker, move |core| {
+    let (job, row, spec, own_actions, snapshot) = read_core(broker, move |core| {
         let entry = find(core, &id)?;
         let row = row(entry, &facts(core, entry, None, None)?);
-        let options = entry.decided().map(|record| options(&record.add.spec, entry.key()));
+        let spec = entry.decided().map(|record| record.add.spec.clone());
         let mut can = Vec::from_iter(crate::adds::flow::status(core.add_log, entry.seq));
         if !can.is_empty() {
             can.push(ActionStatus::new(
@@ -207,11 +212,33 @@ pub async fn detail(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiE
                 Some("The job belongs to a flow. Replay the whole flow instead.".to_owned()),
             ));
         }
-        Some((entry.recorded_job()?, row, options, can, core.revision, core.now.0))
+        Some((entry.recorded_job()?, row, spec, can, Snapshot { revision: core.revision, now: core.now.0 }))
     })
     .await?
     .ok_or(missing)?;
-    Ok(JobDetail { revision, can, ..removed_detail(&job, row, options, now) })
+    let detail = job.to_detail();
+    let mut opened = OpenedJob {
+        row,
+        values: JobValues::from_record(&job, &detail),
+        first_wait: FirstWait::from_options(&detail),
+        is_in_flow: false,
+        family: Family::default(),
+        add_seq: Some(job.seq),
+        queue: None,
+        heartbeat_at: None,
+        generation: 0,
+        data_mark: String::new(),
+        own_actions,
+        detail,
+    };
+    if let Some(spec) = spec {
+        opened.detail.job.priority = Some(spec.priority.into());
+        opened.values.options = options(&spec, job.key.as_deref());
+        if spec.delay.0 > 0 {
+            opened.first_wait = FirstWait::Delay { ms: spec.delay.0 };
+        }
+    }
+    Ok(describe(opened, &snapshot))
 }
 
 fn find<'a>(core: &'a CoreView<'_>, id: &str) -> Option<&'a AddEntry> {

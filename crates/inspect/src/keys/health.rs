@@ -8,8 +8,10 @@ use crate::keys::alert_groups::AlertGroups;
 use crate::keys::row::is_hot;
 use crate::query::core_access::read_core;
 use crate::query::key_alerts::KeyInspector;
+use crate::query::local_key;
 use onceover_broker::{BrokerHandle, CoreView};
-use onceover_engine::model::ids::EntryId;
+use onceover_engine::model::ids::{EntryId, Generation};
+use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::KeyEntry;
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::view::ApiError;
@@ -40,6 +42,10 @@ pub struct Health {
     alert_groups: AlertGroups,
     hot: HashSet<EntryId>,
     stuck: u64,
+    /// The jobs whose custom ID is stuck. Lists show them among the keys.
+    pub stuck_ids: Vec<Generation>,
+    /// Why `stuck_ids` may be incomplete.
+    pub ids_note: Option<String>,
     /// The keys in `codes`, ordered by severity, then by expiry.
     worst_first: Vec<(i64, i64, EntryId)>,
     /// When the passage of time alone invalidates the result, for example because a TTL expires.
@@ -96,6 +102,8 @@ struct Scan {
     health: Health,
     /// The last key scanned.
     after: Option<EntryId>,
+    /// The number of queues whose job IDs have been scanned.
+    queues: usize,
     done: bool,
 }
 
@@ -122,10 +130,29 @@ impl Scan {
                 self.health.hot.insert(entry.entry);
             }
         }
-        self.done = scanned < KEY_STEP_MAX;
+        self.done = scanned < KEY_STEP_MAX && self.scan_ids(core);
         self.health.finished_at = core.now.0;
         self
     }
+
+    /// Returns whether all queues have been scanned.
+    fn scan_ids(&mut self, core: &CoreView<'_>) -> bool {
+        let mut scanned = 0;
+        for queue in core.engine.queues().iter().skip(self.queues) {
+            if scanned > KEY_STEP_MAX as u64 {
+                return false;
+            }
+            scanned += queue.counts.waiting_children;
+            self.queues += 1;
+            self.health.stuck_ids.extend(local_key::stuck_ids(core, queue).into_iter().map(|(job, _)| job));
+            self.health.ids_note = self.health.ids_note.take().or_else(|| local_key::unchecked_ids_note(core, queue));
+        }
+        true
+    }
+}
+
+fn takes_several_steps(core: &CoreView<'_>) -> bool {
+    core.engine.keys_len().max(core.engine.listed_len(None, Some(JobState::WaitingChildren))) > KEY_STEP_MAX
 }
 
 enum Step {
@@ -171,10 +198,10 @@ impl HealthCache {
         if let Some(health) = state.usable(core) {
             return Step::Cached(health);
         }
-        state.scanning_since = (core.engine.keys_len() > KEY_STEP_MAX).then_some(core.now.0);
+        state.scanning_since = takes_several_steps(core).then_some(core.now.0);
         drop(state);
         let health = Health { started_at: core.now.0, revision: core.revision, ..Health::default() };
-        Step::Scanned(Box::new(Scan { health, after: None, done: false }.step(core)))
+        Step::Scanned(Box::new(Scan { health, after: None, queues: 0, done: false }.step(core)))
     }
 
     fn store(&self, mut health: Health) -> Arc<Health> {
@@ -192,7 +219,7 @@ impl HealthCache {
 impl CacheState {
     fn usable(&self, core: &CoreView<'_>) -> Option<Arc<Health>> {
         let health = self.health.as_ref()?;
-        let is_multi_step = core.engine.keys_len() > KEY_STEP_MAX;
+        let is_multi_step = takes_several_steps(core);
         let is_scanning = self.scanning_since.is_some_and(|since| (0..SCAN_TIMEOUT_MS).contains(&(core.now.0 - since)));
         let fresh_ms = MIN_CACHE_MS.max((health.finished_at - health.started_at) * CACHE_TIME_FACTOR);
         let is_stale = health.stale_at.is_some_and(|at| at.is_due(core.now));

@@ -67,7 +67,7 @@ fn sorts_newest_first(sort: KeysSort) -> bool {
     }
 }
 
-fn facts<'a>(
+pub fn facts<'a>(
     core: &CoreView<'_>,
     job: &'a Job,
     id: &'a str,

@@ -1,11 +1,9 @@
 //! Deduplication key lists and details for the local broker.
 
 pub(crate) mod alert_groups;
-pub(crate) mod detail;
 pub(crate) mod health;
 pub(crate) mod history;
-mod job_ids;
-pub(crate) mod release;
+pub(crate) mod job_ids;
 pub(crate) mod row;
 pub(crate) mod search;
 

@@ -1,6 +1,6 @@
 //! The facts and list rows of held keys.
 //!
-//! `search.rs` builds pages, `job_ids.rs` lists custom job IDs, and `detail.rs` returns a single key.
+//! `search.rs` builds pages, and `job_ids.rs` lists custom job IDs.
 
 use crate::query::key_alerts::KeyInspector;
 use onceover_backend::JobState;

@@ -8,14 +8,16 @@ use crate::keys::job_ids;
 use crate::keys::row::{facts, recently_released, row};
 use crate::query::core_access::read_core;
 use crate::query::key_alerts::KeyInspector;
+use crate::server::combine::join_notes;
 use onceover_broker::{BrokerHandle, CoreView};
-use onceover_engine::model::ids::EntryId;
+use onceover_engine::api::view::BlockerCache;
+use onceover_engine::model::ids::{EntryId, Generation};
 use onceover_engine::model::key::KeyEntry;
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::request::{KeysChip, KeysQuery, KeysSort};
 use onceover_explain::api::view::{ApiError, KeyAlertCode, KeyCounts, KeysPage};
 use onceover_explain::query::limits::KEY_STEP_MAX;
-use onceover_explain::query::paging::SortKey;
+use onceover_explain::query::paging::{Rank, SortKey};
 use onceover_explain::rows::key::{EXPIRING, ParsedQuery, parse_query};
 use onceover_explain::text::content::undecided_note;
 use std::sync::Arc;
@@ -30,6 +32,15 @@ pub async fn page(broker: &BrokerHandle, query: &KeysQuery, health: &HealthCache
     }
 }
 
+/// Keeps the sort key of a job ID apart from that of a key with the same number.
+const JOB_ID_TIEBREAKER: u64 = 1 << 62;
+
+#[derive(Clone, Copy)]
+enum Item {
+    Key(EntryId),
+    JobId(Generation),
+}
+
 /// An incremental search for one page of keys.
 pub struct Search {
     query: ParsedQuery,
@@ -37,7 +48,7 @@ pub struct Search {
     /// The last key scanned.
     cursor: Option<EntryId>,
     /// The first rows so far, in sort order.
-    rows: Vec<(SortKey, EntryId)>,
+    rows: Vec<(SortKey, Item)>,
     /// Whether more rows follow `rows`.
     more: bool,
     total: u64,
@@ -94,7 +105,7 @@ impl Search {
                 page.after.as_ref().is_none_or(|after| rank.is_after(after))
                     && core.engine.key_by_entry(*entry).is_some()
             });
-            self.rows.extend(alerted.take(fetch_limit).map(|(rank, entry)| (rank.to_sort_key(), entry)));
+            self.rows.extend(alerted.take(fetch_limit).map(|(rank, entry)| (rank.to_sort_key(), Item::Key(entry))));
         }
         // If the cursor is at a key with an alert, the keys without alerts start from the beginning.
         let from = page.after.as_ref().and_then(|after| match (by_alert, after.numbers()) {
@@ -106,7 +117,7 @@ impl Search {
         let rest = rest.filter(|entry| !by_alert || self.health.codes(entry).is_empty());
         for entry in rest.take(fetch_limit.saturating_sub(self.rows.len())) {
             let rank = facts(core, entry, "", Default::default()).rank(&self.query);
-            self.rows.push((rank.to_sort_key(), entry.entry));
+            self.rows.push((rank.to_sort_key(), Item::Key(entry.entry)));
         }
         self.more = self.rows.len() > page.limit;
         self.rows.truncate(page.limit);
@@ -124,45 +135,72 @@ impl Search {
             match decide(core, &inspector, entry, &self.query, &self.health) {
                 Some(true) => {
                     let facts = facts(core, entry, &inspector.queue(entry.queue).name, self.health.codes(entry));
-                    rows.push((facts.rank(&self.query), entry.entry));
+                    rows.push((facts.rank(&self.query), Item::Key(entry.entry)));
                 }
                 Some(false) => {}
                 None => self.undecided += 1,
             }
         }
-        self.total += rows.len() as u64;
-        let (rows, next) = self.query.page.select(rows);
-        self.rows.extend(rows.into_iter().map(|(rank, entry)| (rank.to_sort_key(), entry)));
-        self.more |= self.query.page.sort_and_truncate(&mut self.rows) || next.is_some();
+        self.merge(rows);
         scanned < KEY_STEP_MAX
     }
 
+    fn merge_stuck_ids(&mut self, core: &CoreView<'_>) {
+        let mut blockers = BlockerCache::default();
+        let jobs = self.health.stuck_ids.iter().filter_map(|job| core.engine.job_by_generation(*job));
+        let ids: Vec<_> = jobs.map(|job| (job, job.id.to_string())).collect();
+        let mut rows = Vec::new();
+        for (job, id) in &ids {
+            let facts = job_ids::facts(core, job, id, &mut blockers);
+            if facts.is_in(self.query.chip) && self.query.filter.accepts(&facts) {
+                let rank = Rank { tiebreaker: JOB_ID_TIEBREAKER | job.generation.0, ..facts.rank(&self.query) };
+                rows.push((rank, Item::JobId(job.generation)));
+            }
+        }
+        self.merge(rows);
+    }
+
+    fn merge(&mut self, rows: Vec<(Rank<'_>, Item)>) {
+        self.total += rows.len() as u64;
+        let (rows, next) = self.query.page.select(rows);
+        self.rows.extend(rows.into_iter().map(|(rank, item)| (rank.to_sort_key(), item)));
+        self.more |= self.query.page.sort_and_truncate(&mut self.rows) || next.is_some();
+    }
+
     fn build_page(&mut self, core: &CoreView<'_>) -> KeysPage {
+        self.merge_stuck_ids(core);
         let inspector = KeyInspector::new(core);
         let counts = self.counts(core);
         let next = self.rows.last().filter(|_| self.more).map(|(sort_key, _)| sort_key.cursor());
-        let entries = self.rows.iter().filter_map(|(_, entry)| core.engine.key_by_entry(*entry));
+        let mut blockers = BlockerCache::default();
+        let rows = self.rows.iter().filter_map(|(_, item)| match *item {
+            Item::Key(entry) => {
+                core.engine.key_by_entry(entry).map(|key| row(core, &inspector, key, self.health.codes(key)))
+            }
+            Item::JobId(job) => core.engine.job_by_generation(job).map(|job| job_ids::row(core, job, &mut blockers)),
+        });
         KeysPage {
             revision: core.revision,
             now: core.now.0,
-            rows: entries.map(|entry| row(core, &inspector, entry, self.health.codes(entry))).collect(),
+            rows: rows.collect(),
             next,
             total: self.total,
             hidden: counts.all.saturating_sub(self.total),
             ended: recently_released(core),
             counts,
-            note: undecided_note(self.undecided, "key"),
+            note: join_notes([undecided_note(self.undecided, "key"), self.health.ids_note.clone()]),
         }
     }
 
     fn counts(&self, core: &CoreView<'_>) -> KeyCounts {
         let engine = core.engine;
+        let stuck_ids = self.health.stuck_ids.len() as u64;
         KeyCounts {
-            all: engine.keys_len() as u64,
-            attention: self.health.alert_count(),
-            stuck: self.health.stuck_count(),
+            all: engine.keys_len() as u64 + stuck_ids,
+            attention: self.health.alert_count() + stuck_ids,
+            stuck: self.health.stuck_count() + stuck_ids,
             expiring: engine.keys_expiring_before(core.now.plus(EXPIRING)) as u64,
-            no_ttl: (engine.keys_len() - engine.keys_expiring_before(Timestamp(i64::MAX))) as u64,
+            no_ttl: (engine.keys_len() - engine.keys_expiring_before(Timestamp(i64::MAX))) as u64 + stuck_ids,
             hot: self.health.hot_count(),
             job_ids: engine.custom_ids_len() as u64,
         }

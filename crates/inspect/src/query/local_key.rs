@@ -3,10 +3,13 @@
 use onceover_backend::{Blocker, Duplicates, Key, Owner, QueueName};
 use onceover_broker::CoreView;
 use onceover_engine::api::reply::BlockerRecord;
-use onceover_engine::api::view::BlockerCache;
+use onceover_engine::api::view::{BlockerCache, JobsQuery, QueueView, ScanAction};
+use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Job;
+use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::KeyEntry;
-use onceover_explain::text::words::backend_state;
+use onceover_engine::model::limits::PAGE_SCAN_MAX;
+use onceover_explain::text::words::{backend_state, code, count};
 
 /// Describes a held key. Use one `cache` for all keys of a request.
 pub fn key(core: &CoreView<'_>, entry: &KeyEntry, cache: &mut BlockerCache) -> Key {
@@ -49,6 +52,40 @@ pub fn job_id(core: &CoreView<'_>, job: &Job, cache: &mut BlockerCache) -> Key {
         ..Owner::new(job.id.to_string(), backend_state(Some(job.state_name(core.now))))
     };
     Key { is_generated_id: !job.has_custom_id, ..Key::job_id(queue(&job.spec.queue), owner, core.now.0) }
+}
+
+/// Returns the jobs whose custom ID is stuck. Only a job that waits for other jobs can have one.
+pub fn stuck_ids(core: &CoreView<'_>, queue: &QueueView) -> Vec<(Generation, Key)> {
+    let mut ids = Vec::new();
+    if queue.counts.waiting_children == 0 {
+        return ids;
+    }
+    let mut blockers = BlockerCache::default();
+    let query = JobsQuery {
+        queue: Some(queue.name.clone()),
+        state: Some(JobState::WaitingChildren),
+        after: None,
+        limit: PAGE_SCAN_MAX,
+    };
+    core.engine.jobs_page(&query, core.now, &mut |job| {
+        if job.has_custom_id && core.engine.blocker(job, &mut blockers).is_some() {
+            ids.push((job.generation, job_id(core, job, &mut blockers)));
+        }
+        ScanAction::Skip
+    });
+    ids.retain(|(_, id)| id.is_stuck());
+    ids
+}
+
+/// Returns a note if [`stuck_ids`] does not read all of the queue's candidates.
+pub fn unchecked_ids_note(core: &CoreView<'_>, queue: &QueueView) -> Option<String> {
+    (queue.counts.waiting_children > PAGE_SCAN_MAX as u64 && core.engine.custom_ids_len() > 0).then(|| {
+        format!(
+            "In {}, only the first {} jobs that wait for children were checked for a stuck ID.",
+            code(&queue.name),
+            count(PAGE_SCAN_MAX as u64)
+        )
+    })
 }
 
 fn runs_at(core: &CoreView<'_>, job: &Job) -> Option<i64> {

@@ -11,7 +11,7 @@ mod script;
 mod spans;
 
 pub use compare::scenario;
-pub use record::{KeyRecord, RecordedAdd, RecordedJob, RecordedPayload, select};
+pub use record::{KeyRecord, OwnChange, RecordedAdd, RecordedJob, RecordedPayload, select};
 
 use crate::describe;
 use crate::payloads::Payloads;
@@ -102,7 +102,7 @@ fn completed_at(job: &LaneJob) -> Option<i64> {
 }
 
 /// Returns whether the newest completed job finished before an older one.
-fn older_finishes_last(jobs: &[LaneJob]) -> bool {
+pub(crate) fn older_finishes_last(jobs: &[LaneJob]) -> bool {
     let mut ends = jobs.iter().rev().filter_map(completed_at);
     ends.next().is_some_and(|newest| ends.any(|older| older > newest))
 }

@@ -69,6 +69,16 @@ pub struct RecordedJob {
     pub released_at: Option<i64>,
 }
 
+/// A release or removal that the user made on a server that may not record it.
+#[derive(Clone, Debug)]
+pub struct OwnChange {
+    pub job: String,
+    /// Tells apart the jobs that have had this ID.
+    pub added_at: Option<i64>,
+    pub at: i64,
+    pub is_removal: bool,
+}
+
 impl RecordedPayload {
     /// `complete` is false if the bytes are only the start of a MessagePack value. Such a payload cannot be compared.
     #[must_use]
@@ -161,6 +171,27 @@ impl KeyRecord {
         }
         if let Some(job) = self.jobs.iter_mut().rfind(|job| job.id == id) {
             (job.holds_key, job.expires_at) = (true, expires_at);
+        }
+    }
+
+    pub fn apply(&mut self, change: &OwnChange) {
+        let added_at = change.added_at.unwrap_or(change.at);
+        if self.jobs.is_empty() {
+            let created_at = added_at.min(change.at - 1);
+            self.jobs.push(RecordedJob { id: change.job.clone(), created_at, ..RecordedJob::default() });
+        }
+        let namesakes =
+            self.jobs.iter().enumerate().filter(|(_, job)| job.id == change.job && job.created_at <= change.at);
+        let Some((index, _)) = namesakes.min_by_key(|(_, job)| job.created_at.abs_diff(added_at)) else { return };
+        let next_created_at = self.jobs.get(index + 1).map_or(self.now, |next| next.created_at);
+        let job = &mut self.jobs[index];
+        // The time of the change is an estimate of the server's clock.
+        let at = job.duplicates.last().map_or(change.at, |add| change.at.max(self.adds[*add].add.at));
+        let released_at = at.min(next_created_at);
+        if !change.is_removal {
+            job.released_at = Some(released_at);
+        } else if job.state.is_none() && job.events.last().is_none_or(|event| event.kind != JobEventKind::Removed) {
+            job.push(if self.query.job_id { released_at } else { change.at.min(self.now) }, JobEventKind::Removed);
         }
     }
 

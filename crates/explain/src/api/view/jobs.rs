@@ -195,15 +195,13 @@ pub struct JobDetail {
     /// Newest first.
     pub errors: Vec<JobError>,
     /// Oldest first.
-    pub timeline: Vec<TimelineEntry>,
-    /// Oldest first.
     pub logs: Vec<LogLine>,
     /// The job record as a client receives it.
     pub raw: Text,
     /// Fields on a remote server that are too large to load until they are requested with `JobData`.
     pub not_loaded: Vec<NotLoaded>,
     pub can: Vec<ActionStatus>,
-    /// Explains why a remote job is gone, or which limit keeps it from starting.
+    /// Explains why a job is gone, or what keeps it from starting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub note: Option<String>,
@@ -277,18 +275,6 @@ pub struct JobError {
     pub message: String,
     /// Empty if the worker sent no stack trace.
     pub stack: String,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS))]
-#[serde(rename_all = "camelCase")]
-pub struct TimelineEntry {
-    pub at: i64,
-    pub label: String,
-    /// May be empty.
-    pub text: String,
-    /// The corresponding entry in the add log.
-    pub add_seq: Option<u64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
