@@ -386,7 +386,7 @@ SCENES = {
     "jobs": plain("jobs", "jobs.row"),
     "jobs-failed": plain("jobs?state=failed", "jobs.row"),
     "jobs-open": job_drawer(),
-    "jobs-actions": jobs_actions("jobs.unavailable", "jobs.unavailable.promote"),
+    "jobs-actions": job_drawer("jobs.actions"),
     "jobs-remove": jobs_actions("jobs.remove", "jobs.remove.dialog"),
     "jobs-details": job_drawer("jobs.details"),
     "jobs-logs": job_drawer("jobs.logLines"),

@@ -13,7 +13,7 @@ import { connectionState, exactlyOf, go, joinKey, plainId, route, setParams } fr
 import type { RowAction } from '../lib/rowActions.svelte';
 import { connectedSystem } from '../lib/system';
 import { toasts } from '../lib/toasts.svelte';
-import { STATES, stateVerb } from '../lib/words';
+import { STATES } from '../lib/words';
 import { removeFlowAction, replayFlowAction } from './flowActions';
 import { jobChangeAction, previewJobChange, type JobChangeId } from './jobChanges';
 import { jobKey, readJob } from './removed';
@@ -35,11 +35,6 @@ export function askForMany(action: Action, jobs: JobSelection, note: string | nu
 export const jobName = (row: JobRow): string => `job ${plainId(row.id)}`;
 
 const isOneOf = (row: JobRow, states: JobState[]) => states.includes(row.state);
-
-/** Why an action is not possible in the row's state; the broker says it at length. */
-function only(states: JobState[], what: string): (row: JobRow) => string | null {
-  return (row) => (isOneOf(row, states) ? null : `The job ${stateVerb(row.state)}. Only ${what}.`);
-}
 
 function preview(row: JobRow, change: JobChangeId): void {
   setParams({ open: row.id }, true);
@@ -85,13 +80,13 @@ const ACTIONS: RowAction<JobRow>[] = [
     ...jobChangeAction('retry', preview),
     key: 'R',
     statuses: (row) => readJob(jobKey(row)),
-    blocked: only(['failed', 'completed'], 'failed and completed jobs can be retried'),
+    hidden: (row) => !isOneOf(row, ['failed', 'completed']),
     bulk: many('retry', (n) => `Retry ${n}…`),
   },
   {
     ...jobChangeAction('promote', preview),
     key: 'P',
-    blocked: only(['delayed'], 'delayed jobs can be run early'),
+    hidden: (row) => !isOneOf(row, ['delayed']),
     bulk: many('promote', (n) => `Run ${n} now…`),
   },
   {
@@ -102,10 +97,7 @@ const ACTIONS: RowAction<JobRow>[] = [
     changes: true,
     can: 'edit',
     needs: 'editData',
-    blocked: (row) =>
-      isOneOf(row, ['active', 'completed'])
-        ? `The job ${stateVerb(row.state)}, so a new payload would have no effect.`
-        : null,
+    hidden: (row) => isOneOf(row, ['active', 'completed']),
     run: edit,
   },
   {
@@ -149,7 +141,7 @@ const ACTIONS: RowAction<JobRow>[] = [
   {
     ...jobChangeAction('fail', preview),
     group: 2,
-    blocked: only(['waiting', 'prioritized', 'delayed', 'active'], 'waiting and active jobs can be marked as failed'),
+    hidden: (row) => !isOneOf(row, ['waiting', 'prioritized', 'delayed', 'active']),
   },
   {
     ...jobChangeAction('remove', preview),

@@ -59,13 +59,14 @@ it('says who has an active job, and how often it lost its worker', async () => {
   expect(screen.getByTestId('jobs.stalls').textContent).toContain('2 times');
 });
 
-it('leaves out an action that is not possible, and gives the reason on request', async () => {
+it('leaves out an action that is not possible, and gives the reason unless the state explains it', async () => {
   const { user, rows } = await open();
   await user.click(rows[1]!);
   await user.click(await screen.findByTestId('jobs.actions'));
   await user.click(await screen.findByTestId('jobs.unavailable'));
   expect(screen.queryByTestId('jobs.retry')).toBeNull();
-  expect(screen.getByTestId('jobs.unavailable.retry').textContent).toContain('Only a failed job can be retried.');
+  expect(screen.queryByTestId('jobs.unavailable.retry')).toBeNull();
+  expect(screen.getByTestId('jobs.unavailable.return').textContent).toContain('The worker is still connected.');
 });
 
 it('a letter asks whether to retry, Enter does it, and the focus is back in the table', async () => {
