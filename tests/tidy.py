@@ -35,7 +35,7 @@ OURS = {
     "onceover-actions": {"onceover-explain", "onceover-activity", "onceover-engine", "onceover-connect", "onceover-backend"},
     "onceover-monitoring": {"onceover-explain", "onceover-engine", "onceover-broker", "onceover-backend"},
     "onceover-inspect-remote": {"onceover-explain", "onceover-playground", "onceover-actions", "onceover-monitoring", "onceover-activity", "onceover-engine", "onceover-broker", "onceover-connect", "onceover-backend"},
-    "onceover-inspect": {"onceover-explain", "onceover-playground", "onceover-actions", "onceover-monitoring", "onceover-inspect-remote", "onceover-activity", "onceover-engine", "onceover-broker", "onceover-migrate", "onceover-connect", "onceover-backend", "onceover-redis-server", "onceover-wire"},
+    "onceover-inspect": {"onceover-client", "onceover-explain", "onceover-playground", "onceover-actions", "onceover-monitoring", "onceover-inspect-remote", "onceover-activity", "onceover-engine", "onceover-broker", "onceover-migrate", "onceover-connect", "onceover-backend", "onceover-redis-server", "onceover-wire"},
     "onceover-http": {"onceover-activity", "onceover-engine", "onceover-wire", "onceover-broker", "onceover-inspect", "onceover-explain"},
     "onceover-maintenance": {"onceover-activity", "onceover-connect", "onceover-terminal", "onceover-migrate", "onceover-broker", "onceover-store"},
     "onceover-terminal": {"onceover-hidden-chars"},

@@ -22,9 +22,9 @@ def test_shows_its_cases_quietly_and_stops(tmp_path):
         broker.rpc({"type": "startDemo"})
         wanted = {("digest-42", "extended"), ("search-42", "replaced"), ("doc-7", "existing.key"), ("daily-report", "existing.key")}
         until("each case has happened", lambda: wanted <= {(add["idText"], add["decision"]) for add in rows(broker, "adds")})
-        same([key["key"] for key in broker.rpc({"type": "keys", "limit": 10, "filter": "is:stuck"})["rows"]], ["daily-report"])
+        same([key["key"] for key in rows(broker, "keys") if key["stuck"]], ["daily-report"])
         lost = next(add for add in rows(broker, "adds") if add["idText"] == "doc-7")
-        replayed = broker.rpc({"type": "replayAdd", "seq": lost["seq"]})["jobId"]
+        replayed = broker.replay(lost["seq"])["jobId"]
         until("the replay has run", lambda: wire.call("GetState", id=replayed)["state"] == "completed")
         clock.set(clock.now_ms + 180_000)
         until("the demo has stopped", lambda: not demo(broker)["isRunning"])
@@ -41,18 +41,19 @@ def test_removal_after_a_crash_keeps_the_users_jobs(broker):
     with broker.connect() as wire:
         own = [wire.call("PUSH", queue="sample-search", data={}, uniqueKey="search-42")["id"]]
         same(demo(broker), None)
-        broker.rpc({"type": "startDemo"})
-        until("the queues exist", lambda: len(demo(broker)["queues"]) == 4)
-        own.append(wire.call("PUSH", queue="sample-documents", data={})["id"])
+        for _ in range(2):
+            broker.rpc({"type": "startDemo"})
+            until("the queues exist", lambda: len(demo(broker)["queues"]) == 4)
+        own.append(wire.call("PUSH", queue="sample-docs", data={})["id"])
     count = len(rows(broker, "adds"))
     until("the worker has had time to take a job", lambda: len(rows(broker, "adds")) >= count + 4)
     broker.kill()
     broker.start()
-    same(sorted(demo(broker)["queues"]), ["sample-documents", "sample-emails", "sample-reports", "sample-search-2"])
-    contains(broker.rpc({"type": "removeDemo"})["message"], "Kept the queue `sample-documents`")
+    same(sorted(demo(broker)["queues"]), ["sample-docs", "sample-emails", "sample-sales", "sample-search-2"])
+    contains(broker.rpc({"type": "removeDemo"})["message"], "Kept the queue `sample-docs`")
     broker.stop()
     broker.start()
     same({job["id"]: job["state"] for job in rows(broker, "jobs")}, dict.fromkeys(own, "waiting"))
     same([add["jobId"] for add in rows(broker, "adds")], own[::-1])
-    same([queue["name"] for queue in broker.rpc({"type": "queues"})["rows"]], ["sample-documents", "sample-search"])
+    same([queue["name"] for queue in broker.rpc({"type": "queues"})["rows"]], ["sample-docs", "sample-search"])
     same((demo(broker), [key["key"] for key in rows(broker, "keys")]), (None, ["search-42"]))

@@ -11,14 +11,14 @@ from kit.assertions import contains, same
 from kit.mcp import Mcp
 
 
-def preview(place, job, **fields):
-    return place.ask("jobsPreview", action="replay", jobs={"by": "ids", "ids": [place.id(job)]}, **fields)
+def draft(place, job, add=None):
+    return place.ask("draft", id=place.id(job), seq=add)["add"]
 
 
 def replay(place, job, add=None, **edits):
-    edited = preview(place, job, add=add)["prediction"]["original"] | edits
-    planned = preview(place, job, add=add, edited=edited)
-    return planned["prediction"], place.ask("replayJob", id=place.id(job), plan=planned["plan"], edited=edited)
+    edited = draft(place, job, add) | edits
+    prediction = place.ask("dryRun", **edited)
+    return prediction, place.ask("sendAdd", **edited, plan=prediction["plan"])
 
 
 @ALL
@@ -26,11 +26,11 @@ def test_edits_keep_the_other_options(place):
     others = {"attempts": 4, "removeOnComplete": {"age": 60, "count": 5}, "stackTraceLimit": 2}
     for prefix in ("bull", "twin"):
         place.do("send", prefix=prefix, options={"jobId": "first", "delay": HOUR, **place.key("a", ttl=HOUR), **others})
-    original = preview(place, "first")["prediction"]["original"]
+    original = draft(place, "first")
     same([original[name] for name in ("name", "jobId", "delayMs", "dedupId", "ttlMs")], ["ship", "first", HOUR, "a", HOUR])
-    _, result = replay(place, "first", name="pack", jobId="second", delayMs=None, dedupId="b", ttlMs=None)
+    _, result = replay(place, "first", name="pack", jobId="second", delayMs=None, dedupId="b", ttlMs=None, priority=3)
     assert result["ok"], result
-    place.do("send", prefix="twin", name="pack", options={"jobId": "second", **place.key("b"), **others})
+    place.do("send", prefix="twin", name="pack", options={"jobId": "second", "priority": 3, **place.key("b"), **others})
     same(place.stored("bull"), place.stored("twin"))
 
 
@@ -49,9 +49,9 @@ def test_newer_options(place, option):
 @on("redis bullmq5", "redis bull4")
 def test_an_option_that_the_library_lacks_is_refused(place):
     job = place.do("send", options=place.key("a"))
-    original = preview(place, job)["prediction"]["original"]
-    contains(preview(place, job, edited=original | {"reschedule": True})["message"], "`reschedule`")
-    contains(preview(place, job, edited=original | {"dedupId": None, "ttlMs": 5})["message"], "without a deduplication key")
+    original = draft(place, job)
+    contains(place.ask("dryRun", **original | {"reschedule": True})["why"], "`reschedule`")
+    contains(place.ask("dryRun", **original | {"dedupId": None, "ttlMs": 5})["why"], "without a deduplication key")
 
 
 @on("local bullmq6")

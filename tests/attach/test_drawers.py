@@ -71,8 +71,7 @@ def test_an_invalid_payload_stays_in_the_dialog_and_releases_no_key(stage, redis
     call("send", options=KEY)
     open_replay(stage, redis)
     write_payload(stage, '{"to": "ann",}')
-    expect(stage.at("composer.problem")).to_contain_text("The payload is not valid JSON")
-    expect(stage.at("composer.send")).to_have_attribute("aria-disabled", "true")
+    expect(stage.at("composer.ifSent")).to_contain_text("The payload is not valid JSON")
     expect(stage.at("replay.release")).to_have_count(0)
     write_payload(stage, '{"to": "ann"}')
     stage.click("replay.release")
@@ -82,34 +81,24 @@ def test_an_invalid_payload_stays_in_the_dialog_and_releases_no_key(stage, redis
     same(json.loads(redis("HGET", "bull:mail:2", "data")), {"to": "ann"})
 
 
-@pytest.mark.parametrize("releases", [False, True])
-def test_a_refused_replay_keeps_its_payload_and_can_be_sent_again(stage, redis, call, releases):
+def test_a_replay_that_would_be_refused_releases_no_key(stage, redis, call):
     call("send", options=KEY)
     open_replay(stage, redis)
-    write_payload(stage, '{"to": "ann"}')
     # Redis now refuses adds, but still releases keys.
     redis("CONFIG", "SET", "maxmemory", 1)
-    for testid in ("replay.release", "keys.release.confirm") if releases else ("composer.send", "allow.confirm"):
-        stage.click(testid)
-    expect(stage.at("composer.error")).to_contain_text("memory")
+    stage.click("replay.release")
+    expect(stage.at("composer.ifSent")).to_contain_text(re.compile(r"will be rejected.*memory", re.S))
     expect(stage.at("keys.release.dialog")).to_have_count(0)
-    expect(stage.at("toast")).to_have_count(0)
-    expect(stage.at("composer.ifSent")).to_contain_text("will create a job" if releases else "will be deduplicated")
     redis("CONFIG", "SET", "maxmemory", 0)
-    expect(stage.at("composer.send")).to_have_attribute("aria-disabled", "false")
-    stage.click("composer.send")
-    expect(stage.at("toast", kind="done")).to_be_visible()
-    expect(stage.at("composer")).to_have_count(0)
-    payloads = [json.loads(redis("HGET", f"bull:mail:{job}", "data")) for job in redis("LRANGE", "bull:mail:wait", 0, -1)]
-    same(payloads, [{"to": "ann"}] * releases + [{"order": 42}])
+    same(redis("GET", "bull:mail:de:order-42"), "1")
 
 
-def test_a_replay_says_that_its_job_was_removed(stage, redis, call):
+def test_a_replay_is_predicted_again_after_its_job_was_removed(stage, redis, call):
     job = call("send", options=KEY)
     open_replay(stage, redis)
     call("remove", id=job)
     stage.click("replay.release")
-    expect(stage.at("composer.error")).to_contain_text("Job not found")
+    expect(stage.at("composer.ifSent")).to_contain_text(re.compile(r"Nothing was added.*This add will create a job", re.S))
     same(redis("LLEN", "bull:mail:wait"), 0)
 
 
@@ -153,7 +142,7 @@ def test_a_job_is_replayed_after_its_own_removal(stage, redis, bullmq, library, 
     stage.click("jobs.remove.confirm")
     if is_full:
         expect(stage.at("composer.error")).to_contain_text("memory")
-        expect(stage.at("composer.ifSent")).to_contain_text("will create a job")
+        expect(stage.at("composer.ifSent")).to_contain_text("will be rejected")
         redis("CONFIG", "SET", "maxmemory", 0)
         stage.click("composer.send")
     expect(stage.at("composer")).to_have_count(0)

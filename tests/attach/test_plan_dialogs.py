@@ -44,11 +44,10 @@ def test_edited_replay_names_the_job_that_a_rule_replaces(stage):
         stage.page.get_by_role("menuitem", name="Replay…").click()
         stage.see("replay.warning")
         stage.at("composer.data").get_by_role("textbox").fill('{"id": 2}')
-        stage.click("composer.send")
-        stage.click("allow.confirm")
         expect(stage.at("replay.warning")).to_contain_text(other[-6:])
         same(wire.call("GetState", id=other)["state"], "waiting")
         stage.click("composer.send")
+        stage.click("allow.confirm")
         expect(stage.at("composer")).to_have_count(0)
         same(wire.call("GetState", id=other)["state"], "unknown")
 

@@ -130,7 +130,7 @@ def test_odd_paths(broker):
 def test_odd_bodies(broker):
     """a request that cannot be understood is answered with a failure, and the next one works"""
     for body in (b"", b"{", b"[]", b"null", b"\xff\xff", b'{"type":"nothing"}', b'{"type":"add"}', b'{"type":"adds","limit":-1}', b'{"type":"adds","limit":"x"}',
-                 b'{"type":"replayAdd","seq":999999999}', b'{"type":"releaseKey","queue":"no","key":"no","ownerId":"x","generation":1}', b"[" * 100_000):
+                 b'{"type":"draft","seq":999999999}', b'{"type":"releaseKey","queue":"no","key":"no","ownerId":"x","generation":1}', b"[" * 100_000):
         status, _, text = ask(broker, "POST", "/rpc", body, bearer(broker))
         assert 200 <= status < 500, f"{body[:40]} answered {status}"
         assert status != 200 or json.loads(text), f"{body[:40]} answered nothing"

@@ -136,13 +136,11 @@ def test_send_button_stays_in_place(page, width, height):
         return round(found["x"] + found["width"]), found["y"]
 
     with requests_held(page.page, "dryRun") as predictions:
-        with requests_held(page.page, "addData"):
-            page.at("adds.replay").click()
-            # The dialog waits for its first prediction, and opens without one only after an error.
-            until("the first prediction is requested", predictions.take).abort()
-            expect(page.at("composer.untouched")).to_be_visible()
-            expect(prediction).to_contain_text("Checking…")
-            box = corner()
+        page.at("adds.replay").click()
+        # The dialog waits for its first prediction, and opens without one only after an error.
+        until("the first prediction is requested", predictions.take).abort()
+        expect(prediction).to_contain_text("Checking…")
+        box = corner()
         expect(page.at("composer.data").get_by_test_id("editor")).to_be_visible()
         same(corner(), box)
 

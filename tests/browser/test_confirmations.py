@@ -140,7 +140,7 @@ def test_an_add_that_was_shown_as_a_duplicate_creates_no_job(page):
         until("the add is checked", predictions.take).fallback()
         expect(prediction).to_contain_text("Nothing was added")
         refresh.fallback()
-    expect(prediction).to_contain_text("This add will create a job.")
+    expect(prediction).to_contain_text("This add will create a job, and both jobs will run.")
     hold(page, "Enter")
     page.page.keyboard.up("Control")
     send.dispatch_event("click", {"detail": 2})

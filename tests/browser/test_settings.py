@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from browser.waits import expect_focus_within
-from kit.assertions import same, until
+from kit.assertions import same
 from kit.page import expect_connected
 from kit.ports import reserve_port
 

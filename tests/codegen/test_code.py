@@ -107,6 +107,7 @@ class Bench:
         rows = self.broker.rpc({"type": "adds", "filter": f"queue:{queue}", "limit": 1})["rows"]
         assert rows, f"nothing arrived in {queue}"
         add = self.broker.rpc({"type": "draft", "seq": rows[0]["seq"]})["add"]
+        del add["source"]
         data = self.broker.rpc({"type": "addData", "seq": rows[0]["seq"]})["text"]
         return add, json.loads(data) if data else None
 

@@ -201,13 +201,13 @@ def replay(t):
     """a replay creates a job with the original or a new payload"""
     job = t.server.add_in_state(t.queue, "completed", data={"n": 1}, name="invoice")
     t.connect(allow_changes=True)
-    t.require("replay", lambda: t.refusal("replayJob", id=t.id(job)))
-    copy = t.change("replayJob", id=t.id(job))["jobId"].removeprefix(t.id(""))
+    t.require("replay", lambda: t.refusal("draft", id=t.id(job)))
+    copy = t.change("sendAdd", **t.draft(job))["jobId"].removeprefix(t.id(""))
     (edited,) = t.cli("replay", job, "--data", '{"n": 2}', "--yes")
     same([t.server.data(t.queue, new) for new in (copy, edited["job"])], [{"n": 1}, {"n": 2}])
     with t.mcp("--allow-changes") as mcp:
         same(mcp.call("replay_add", queue=t.queue, id=job)[0], True)
-    same(t.refusal("replayJob", id=t.id(job), dataText="{"), "rejected")
+    same(t.refusal("sendAdd", **t.draft(job) | {"dataText": "{"}), "rejected")
     same([row["name"] for row in t.cli("jobs", "--state", "waiting")], ["invoice"] * 3)
 
 
@@ -216,7 +216,7 @@ def replay_deduplicated(t):
     """a replay is deduplicated while the job holds its key"""
     job = t.server.add(t.queue, key="order")
     t.connect(allow_changes=True)
-    t.require("replay", lambda: t.refusal("replayJob", id=t.id(job)))
-    t.refusal("replayJob", id=t.id(job))
+    t.require("replay", lambda: t.refusal("draft", id=t.id(job)))
+    same(t.change("sendAdd", **t.draft(job))["jobId"], t.id(job))
     same([(row["decision"], row["job"]) for row in t.cli("replay", job, "--yes", code=3)], [("existing.key", job)])
     same([row["id"] for row in t.cli("jobs")], [job])

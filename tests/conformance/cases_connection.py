@@ -27,8 +27,9 @@ def read_only(t):
     for _ in ("initially", "after revoking"):
         same(t.status()["mayChange"], False)
         same(t.refusal("releaseKey", **t.key_ref("order")), "lookingOnly")
-        for kind, job in (("retryJob", failed), ("promoteJob", delayed), ("removeJob", delayed), ("replayJob", failed)):
+        for kind, job in (("retryJob", failed), ("promoteJob", delayed), ("removeJob", delayed)):
             same(t.refusal(kind, id=t.id(job)), "lookingOnly")
+        same(t.refusal("sendAdd", **t.draft(failed)), "lookingOnly")
         t.change("allowChanges", allowed=True)
         t.change("allowChanges", allowed=False)
     for command, target in (("release", "order"), ("retry", failed), ("promote", delayed), ("remove", delayed), ("replay", failed)):

@@ -72,6 +72,8 @@ def composer(t):
 
     same(stored(t.change("sendAdd", **add)["jobId"].split("/", 1)[1]), stored(twin))
     invalid = {"timeout": {"timeoutMs": 5}, "dedup.hash": {"dedupHash": True}, "dedup.ttl": {"ttlMs": 5}, "data": {"dataText": "{"}}
+    if not isinstance(t.server, (BullMq, Bunqueue)):
+        invalid = {"dedup.key": {"ttlMs": 5}, "data": {"dataText": "{"}}
     for field, extra in invalid.items():
         same((t.rpc("dryRun", **add | extra)["field"], t.refusal("sendAdd", **add | extra)), (field, "rejected"))
     keyed, custom = add | {"dedupId": "k"}, add | {"jobId": f"{t.queue}-order"}
@@ -94,7 +96,8 @@ def edit_payload(t):
     data = {"z": "old", "a": "x" * 100_000} | ({} if is_redis else {"date": msgpack.Timestamp(10**9), "bytes": b"\x00\xff"})
     job, small = t.server.add(t.queue, data=data, delay=HOUR), t.server.add(t.queue, data={"n": 1})
     t.connect()
-    same(["edit" in allowed(t.rpc("job", id=t.id(other))["can"]) for other in (active, failed, job)], [False, is_redis, True])
+    editable = ["edit" in allowed(t.rpc("job", id=t.id(other))["can"]) for other in (active, failed, job)]
+    same(editable, [False, not isinstance(t.server, Bunqueue), True])
     text, request = editor(t, job)
     long = {} if isinstance(t.server, Bunqueue) else {"long": 2**60 + 1}
     edited = json.dumps(json.loads(text) | {"z": "new"} | long, indent=2)

@@ -1,4 +1,5 @@
 """Cases for what a job allows, for exact replays, and for changes whose response is lost."""
+import json
 import subprocess
 
 import msgpack
@@ -81,7 +82,8 @@ def replay_is_exact(t):
     before = t.server.stored_add(t.queue, job)
     (row,) = t.cli("replay", job, "--yes")
     same((row["decision"], t.server.state(t.queue, job), t.server.state(t.queue, row["job"])), ("replaced", None, "delayed"))
-    same(t.server.stored_add(t.queue, row["job"]), before)
+    # The options of a logged BullMQ add are in the client's order, and those of its job in Lua's.
+    same(*[stored | {"opts": json.loads(stored.get("opts", "{}"))} for stored in (t.server.stored_add(t.queue, row["job"]), before)])
 
 
 @case
@@ -91,7 +93,7 @@ def replay_after_retry(t):
     t.server.promote(t.queue, job)
     t.server.fail(t.queue, t.server.take(t.queue))
     t.cli("retry", job, "--yes")
-    if isinstance(t.server, BullMq):
+    if not isinstance(t.server, Bunqueue):
         same(t.server.state(t.queue, t.cli("replay", job, "--yes")[0]["job"]), "delayed")
     else:
         contains(stderr(t, "replay", job, "--yes"), "added with a delay")

@@ -69,6 +69,10 @@ class Session:
         assert result["ok"], result
         return result
 
+    def draft(self, job):
+        """Returns the add that replays a job."""
+        return self.rpc("draft", id=self.id(job))["add"]
+
     def connect(self, allow_changes=False):
         """Opens the connection, and waits until all keys have been read."""
         self.at = self.rpc("openPlace", address=self.address)["address"]

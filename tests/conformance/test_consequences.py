@@ -88,14 +88,14 @@ def test_add_that_replaces_a_job(t):
     """the preview names the job, and a job that took the key after the preview is kept"""
     old = t.server.add_in_state("q", "failed", key="user:42", replace=True)
     t.connect(allow_changes=True)
-    selection = {"by": "ids", "ids": [t.id(old)]}
-    plan = t.rpc("jobsPreview", action="replay", jobs=selection)["plan"]
+    draft = t.draft(old)
+    plan = t.rpc("dryRun", **draft)["plan"]
     commands = [("replay", old), ("add", "--data", "{}", "--key", "user:42", "--replace")]
     early = [ask(t, *command) for command in commands]
     owner = t.server.add("q", key="user:42", delay=HOUR)
-    t.refusal("replayJob", id=t.id(old), plan=plan)
+    t.refusal("sendAdd", **draft, plan=plan)
     same(([prompt.confirm()[0] for prompt in early], t.server.state("q", owner)), ([3, 3], "delayed"))
-    contains(t.rpc("jobsPreview", action="replay", jobs=selection)["note"], f"deletes job `{owner}`")
+    contains(t.rpc("dryRun", **draft)["warning"], f"deletes job `{owner}`")
     add, replay = [ask(t, *command) for command in reversed(commands)]
     for prompt in (add, replay):
         contains(prompt.preview, f"deletes job `{owner}`")

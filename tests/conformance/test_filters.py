@@ -60,7 +60,7 @@ def fill(server, wire, clock):
     # Decoding and storing this many values makes the add slower than the others by several milliseconds.
     push("other", "large", [0] * 500_000, durable=True)
     Client(server).good("POST", "/queues/other/jobs", {"name": "posted", "data": {}})
-    assert server.rpc({"type": "replayAdd", "seq": list_adds(server)[0]["seq"]})["ok"]
+    assert server.replay(list_adds(server)[0]["seq"])["ok"]
     server.rpc({"type": "startRun", "add": {"queue": "other", "name": "load"}, "times": 1, "gapMs": 0, "connections": 1})
     until("the run has sent its add", lambda: list_adds(server)[0]["name"] == "load")
 

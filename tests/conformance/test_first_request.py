@@ -59,6 +59,7 @@ def read_requests(t, job):
         "hotspots": {"queue": QUEUE, "from": now - HOUR, "to": now + HOUR},
         "readAdd": {"text": '{"cmd": "PUSH", "queue": "orders", "data": {}}', "origin": None},
         "removeFlowPreview": {"id": job}, "runSchedulePreview": {"queue": QUEUE, "name": "yearly"},
+        "draft": {"id": job}, "replayFlowPreview": {"seq": adds[0]["seq"] if adds else 1},
         "dryRun": {**key, "dataText": "{}"},
         "cleanPreview": {"queue": QUEUE, "state": "failed", "olderThanMs": 0},
     }

@@ -73,11 +73,12 @@ def test_ui_names_the_replaced_job(t):
     t.connect(allow_changes=True)
     draft = t.rpc("readAdd", text=json.dumps({"cmd": "PUSH", "queue": "q", "name": "ship", "data": {"id": 2}}))["add"]
     same([ui.rpc("dryRun", **draft)["replaces"] for ui in (t, local(t))], [second, second])
-    selection, edit = {"action": "replay", "jobs": {"by": "ids", "ids": [t.id(first)]}}, {"dataText": '{"id":2}'}
-    t.refusal("replayJob", id=t.id(first), plan=t.rpc("jobsPreview", **selection)["plan"], **edit)
-    preview = t.rpc("jobsPreview", **selection, **edit)
-    contains(preview["note"], f"deletes job `{second}`")
-    t.change("replayJob", id=t.id(first), plan=preview["plan"], **edit)
+    replay = t.draft(first)
+    edited = replay | {"dataText": '{"id":2}'}
+    t.refusal("sendAdd", **edited, plan=t.rpc("dryRun", **replay)["plan"])
+    preview = t.rpc("dryRun", **edited)
+    contains(preview["warning"], f"deletes job `{second}`")
+    t.change("sendAdd", **edited, plan=preview["plan"])
     same([t.server.state("q", job) for job in (first, second)], ["waiting", None])
 
 

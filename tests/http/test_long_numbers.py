@@ -124,7 +124,7 @@ def test_in_the_app(broker):
     broker.stop()
     broker.start()
     for row, number, job in zip(reversed(rows(broker, queue)), numbers, ids, strict=True):
-        same(broker.rpc({"type": "replayAdd", "seq": row["seq"]})["jobId"], job)
+        same(broker.replay(row["seq"])["jobId"], job)
         text = broker.rpc({"type": "addData", "seq": row["seq"], "plain": False})["text"]
         same(json.loads(text)["a"]["b"]["n"], number)
         draft = broker.rpc({"type": "draft", "seq": row["seq"]})["add"]

@@ -59,7 +59,7 @@ def test_missing_field(broker):
         same(row["why"], why)
         contains(row["short"], "no `invoiceId`")
     client.good("DELETE", "/queues/missing/deduplication-rule")
-    same("rule" in broker.rpc({"type": "replayAdd", "seq": row["seq"]})["message"], False)
+    same("rule" in broker.replay(row["seq"])["message"], False)
 
 
 def test_repeated_flags(broker):

@@ -142,6 +142,10 @@ class Broker:
         with urllib.request.urlopen(urllib.request.Request(self.url + "/rpc", body, headers), timeout=PATIENCE_S) as answer:
             return json.load(answer)
 
+    def replay(self, seq):
+        """Sends a logged add again, as the UI does."""
+        return self.rpc({"type": "sendAdd", **self.rpc({"type": "draft", "seq": seq})["add"]})
+
     def assert_did_not_exit(self):
         """Fails if the process has exited without a call of `stop` or `kill`."""
         assert self.alive() or self.was_stopped, f"the broker exited with {self.process.returncode}: {self.tail()}"

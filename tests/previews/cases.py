@@ -7,7 +7,7 @@ from previews.command_line import CommandLine
 from previews.ui import Ui
 
 # "onceover" is the local broker with bunqueue's protocol. BullMQ 5.13 still allows a key on a child.
-SERVERS = ["bullmq513", "bullmq5", "bullmq6", "bull4", "bunqueue", "onceover", "local-bullmq5", "local-bullmq6", "local-bull4"]
+SERVERS = ["bullmq513", "bullmq5", "bullmq6", "bull4", "bunqueue", "onceover", "local-bullmq6", "local-bull4"]
 
 # Each action, with the commands or requests that it must confirm.
 ACTIONS = {
@@ -34,7 +34,9 @@ UNJUDGED = {
         "muteAlarm", "muteQueue", "clearLog", "addWebhook", "actOnWebhook", "usePort", "retryPort", "stopRun", "look", "watch", "allowChanges",
     ],
     "changes a setting, and selects no jobs": ["configureQueue", "changeLimits", "pauseGroup", "skipAhead"],
-    "has no preview of its own": ["startRun", "replayAdd", "replayJob"],
+    "tests/status judges it on random programs": ["replayAdds"],
+    "changes only the sample application's queues": ["startDemo", "removeDemo"],
+    "has no preview of its own": ["startRun"],
     "tests/conformance/test_rule_plans.py checks its preview": ["useRule", "rule"],
     "concerns a whole database; see tests/maintenance and tests/attach/test_move_plan.py": ["changeSetting", "move"],
 }
@@ -48,7 +50,7 @@ def unavailable(server):
     if server != "onceover" and not server.startswith("local-"):
         kinds |= {"replay_add", "replay_flow", "expire", "delete_schedule", "drain", "obliterate"}
     if server in ("bunqueue", "onceover"):
-        kinds |= {"replay_flow", "remove_lookalike"}
+        kinds |= {"remove_lookalike"}
     if server == "bunqueue":
         kinds |= {"requeue", "remove_flow", "run_schedule", "restore"}
     if server.endswith("bull4"):

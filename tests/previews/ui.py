@@ -11,13 +11,22 @@ from previews.world import SENT
 RESULTS = {
     "Rejected": None,
     "eplaced": "replaced",
+    "` was deleted": "replaced",
     "Created": "created",
     "Deferred": "next.held",
     "TTL was reset": "extended",
     "Deduplicated": "existing.key",
 }
-# The decisions that each predicted chip promises.
-CHIPS = {"created": {"created"}, "replaced": {"replaced"}, "held": {"next.held"}, "extended": {"extended"}, "returned": {"existing.key"}}
+# The decision that each predicted chip promises.
+CHIPS = {
+    "created": "created",
+    "moved": "created",
+    "replaced": "replaced",
+    "held": "next.held",
+    "extended": "extended",
+    "returned": "existing.key",
+    "rejected": None,
+}
 
 
 class RefusedError(Exception):
@@ -52,13 +61,14 @@ class Ui(FrontEnd):
         self.action.preview += " ".join(text for text in texts if text)
 
     def _confirm(self, kind, **fields):
-        self.action.sent.add("sendAdd" if kind == "replayJob" else kind)
+        self.action.sent.add(kind)
         try:
             result = self._ask(kind, **fields)
         except RefusedError as refusal:
             result = {"ok": False, "message": str(refusal), "jobId": None}
-        # A replay that creates no job is reported as refused, with the existing job.
-        self.action.is_applied = result["ok"] or (kind == "replayJob" and bool(result["jobId"]))
+        # An obliterate that keeps some jobs reports the rest of its work as a refusal.
+        is_partial = kind == "obliterateQueue" and "The queue will be kept" in self.action.preview
+        self.action.is_applied = result["ok"] or is_partial
         self.action.late_refusal = None if self.action.is_applied else result["message"]
         return result
 
@@ -96,7 +106,13 @@ class Ui(FrontEnd):
     def _purge(self):
         self._confirm(f"{self.action.kind}Queue", queue=self.queue, plan=self._plan(self.action.kind, self._matching(None)))
 
-    drain = obliterate = _purge
+    drain = _purge
+
+    def obliterate(self):
+        # The dialog takes this count from the queue's row. It includes the keys of removed jobs.
+        if any(row["name"] == self.queue and row["keys"] for row in self._ask("queues")["rows"]):
+            self._show("The queue's keys will be deleted. ")
+        self._purge()
 
     def requeue(self):
         if self.library.broker:
@@ -174,42 +190,29 @@ class Ui(FrontEnd):
         strategy = {name: name in add.strategy for name in self.library.strategies}
         return {"jobId": self.library.custom_id(add.id), "dedupId": add.key, "ttlMs": add.ttl} | strategy
 
-    def _send(self, prediction, kind, **fields):
-        self.action.predicted = CHIPS.get(prediction["chip"], {None})
-        result = self._confirm(kind, **fields)
+    def _send(self, add):
+        prediction = self._ask("dryRun", **add)
+        self._show(prediction["why"], prediction.get("warning"), *prediction["notes"])
+        self.action.predicted = {CHIPS[prediction["chip"]]}
+        result = self._confirm("sendAdd", **add, plan=prediction.get("plan"))
         self.action.decision = next((decision for text, decision in RESULTS.items() if text in result["message"]), None)
         if result["jobId"]:
             self.world.label_of(self.chosen.queue, result["jobId"].rpartition("/")[2])
 
-    def _compose(self, add):
-        prediction = self._ask("dryRun", **add)
-        self._show(prediction["why"], *prediction["notes"])
-        self._send(prediction, "sendAdd", **add)
-
     def add(self):
-        attempts = {"attempts": 1} if self.is_local_bunqueue else {}
-        self._compose({"queue": self.queue, "name": "job", "dataText": PAYLOAD} | attempts | self._form())
+        self._send({"queue": self.queue, "name": "job", "dataText": PAYLOAD} | self._form())
 
-    def _replay(self, seq=None, edits=None):
-        detail = self._ask("add", seq=seq) if seq else self._ask("job", id=self.id)
-        self._require(detail, "replay")
-        if self.is_local_bunqueue:
-            draft = self._ask("draft", seq=seq or detail["addSeq"])
-            self._compose(draft["add"] | {"dataText": PAYLOAD} | (edits or {}))
-            return
-        source = {"action": "replay", "jobs": self._one_job(), "add": seq}
-        fields = {"dataText": PAYLOAD, "edited": edits and self._ask("jobsPreview", **source)["prediction"]["original"] | edits}
-        preview = self._ask("jobsPreview", **source, **fields)
-        self._show(preview["prediction"]["why"], preview["note"])
-        self._send(preview["prediction"], "replayJob", id=self.id, plan=preview["plan"], **fields)
+    def _draft(self, **source):
+        draft = self._ask("draft", **source)
+        if draft.get("refusal"):
+            raise RefusedError(draft["refusal"])
+        return draft["add"] | {"dataText": PAYLOAD}
 
     def replay(self):
-        self._replay()
+        self._send(self._draft(id=self.id))
 
     def replay_add(self):
-        row = self._logged_add()
-        self.id = row["jobId"] or f"{self.queue}/"
-        self._replay(row["seq"])
+        self._send(self._draft(seq=self._logged_add()["seq"]))
 
     def edited_replay(self):
-        self._replay(edits=self._form())
+        self._send(self._draft(id=self.id) | self._form())

@@ -188,19 +188,19 @@ def test_replay_after_a_restart_without_the_queue(local, server):
     options = {**local.key("k", replace=True), "attempts": 5}
     for queue, name in (("mail", "first"), ("mail", "second"), ("twin", "second")):
         local.do("send", queue, name=name, data={"v": name}, options=options)
-    assert local.ask("replayAdd", seq=2)["ok"]
+    assert server.replay(2)["ok"]
     assert local.purge("obliterate")["ok"]
     local.program.end()
     server.stop()
     server.start()
     with Local(server, local.library) as again, again.program:
-        assert again.ask("replayAdd", seq=2)["ok"]
+        assert server.replay(2)["ok"]
         same([(row["replayOf"], row["chip"]) for row in again.rows("adds")[:2]], [(2, "created"), (2, "returned")])
         same({**again.data("mail"), "meta": None}, {**again.data("twin"), "meta": None})
         same(len({row["library"] for row in again.rows("queues")}), 1)
         same(again.do("take"), "1")
         same([entry["summary"] for entry in again.ask("activity")["rows"][:2]],
-             ["Replayed add #2, which created job `1`", "Obliterated queue `mail@bullmq`"])
+             ["Replayed add #2 in `mail@bullmq`, which created job `1`", "Obliterated queue `mail@bullmq`"])
 
 
 @ALL

@@ -161,7 +161,7 @@ def test_a_bull_add_is_copied_as_a_bull_program(page):
     with BullMq(page.broker, 3) as program:
         program.ask("send", "bull4", "shop", "mail", options={"debounce": {"id": "user:42"}})
     page.show("adds")
-    for testid in ("adds.row", "adds.actions", "adds.bullmqCode"):
+    for testid in ("adds.row", "adds.actions", "adds.code"):
         page.at(testid).click()
     run_program(page.at("code.text").inner_text().replace("from 'bull'", "from 'bull4'"))
     page.page.keyboard.press("Escape")

@@ -108,16 +108,15 @@ def test_a_replay_that_deletes_a_job_needs_its_button(page):
     expect(page.at("adds.row").first).to_contain_text("Replaced")
 
 
-def test_a_replay_that_becomes_blocked_opens_no_release(page, add, request):
+def test_a_replay_that_becomes_blocked_opens_no_release(page, add):
     """the click was meant for Replay, so it must not lead to the release of another job's key"""
     add(1, "user:42")
     assert page.broker.rpc({"type": "removeJob", "id": jobs(page)[0]})["ok"]
     replay_newest(page)
     expect(page.at("composer.ifSent")).to_contain_text("create")
     with requests_held(page.page, "dryRun") as held:
-        if request.node.callspec.id == "bunqueue":
-            # Only this dialog refreshes its prediction, and it must not see the new job before the click.
-            until("the next refresh is held", lambda: page.page.evaluate("0") or held.routes)
+        # The dialog must not see the new job before the click.
+        until("the next refresh is held", lambda: page.page.evaluate("0") or held.routes)
         add(2, "user:42")
         page.at("composer.send").click()
     expect(page.at("composer.ifSent")).to_contain_text("Nothing was added")
@@ -137,7 +136,7 @@ def test_escape_warns_before_it_discards_an_edited_payload(page, add):
     same(versions(page), [1])
 
 
-def test_an_edited_payload_is_mentioned(page, add, request):
+def test_an_edited_payload_is_mentioned(page, add):
     add(1, "user:42")
     add(2, "user:42")
     page.show("adds", open=2)
@@ -148,5 +147,19 @@ def test_an_edited_payload_is_mentioned(page, add, request):
     assert page.broker.rpc(edit)["ok"]
     page.page.reload()
     expect(page.at("timeline.notes")).to_contain_text("payload was edited after its add")
-    if request.node.callspec.id == "bunqueue":
-        contains(page.broker.rpc({"type": "draft", "seq": 1})["notes"][0], "edited later")
+    contains(page.broker.rpc({"type": "draft", "seq": 1})["notes"][0], "edited later")
+
+
+def test_a_payload_edit_survives_a_click_on_another_row(page):
+    for version in (1, 2):
+        page.add("mail", None, {"v": version})
+    page.show("jobs")
+    page.at("jobs.row").first.click()
+    page.page.keyboard.press("e")
+    page.at("jobs.editor").get_by_test_id("editor").press("ControlOrMeta+a")
+    page.page.keyboard.insert_text('{"v": 3}')
+    page.at("jobs.row").last.click(position={"x": 120, "y": 10})
+    page.page.get_by_role("button", name="Continue editing").click()
+    for testid in ("jobs.editor.review", "jobs.editor.save"):
+        page.at(testid).click()
+    until("the edit is saved", lambda: versions(page) == [1, 3])

@@ -38,10 +38,9 @@ class Mail:
 
     def preview_replay(self, seq, version):
         """Returns the prediction, and the request that confirms it."""
-        job = self.ask("add", seq=seq)["row"]["jobId"]
-        payload = json.dumps({"v": version})
-        preview = self.ask("jobsPreview", action="replay", jobs={"by": "ids", "ids": [job]}, add=seq, dataText=payload)
-        return preview["prediction"], {"id": job, "dataText": payload, "plan": preview["plan"]}
+        add = self.ask("draft", seq=seq)["add"] | {"dataText": json.dumps({"v": version})}
+        prediction = self.ask("dryRun", **add)
+        return prediction, add | {"plan": prediction["plan"]}
 
 
 @pytest.fixture(params=["bullmq5", "bullmq6", "bull4"])
@@ -60,7 +59,7 @@ def test_remove_job_and_replay_spares_a_job_that_has_changed(mail):
     assert not mail.ask("removeJob", id=job, plan=outdated)["ok"]
     same(mail.versions(), [1])
     assert mail.ask("removeJob", id=job, plan=mail.preview_removal(job))["ok"]
-    assert mail.ask("replayJob", **replay, afterRemoval=True)["ok"]
+    assert mail.ask("sendAdd", **replay)["ok"]
     same((mail.versions(), mail.ask("add", seq=3)["row"]["replayOf"]), ([3], 2))
 
 
@@ -74,7 +73,7 @@ def test_a_job_id_and_a_key_are_cleared_in_turn(mail):
     key = prediction["blockingKey"]
     release = mail.ask("releasePreview", queue=key["queue"], key=key["key"])
     assert mail.ask("releaseKey", **{field: release[field] for field in ("queue", "key", "ownerId", "generation")})["ok"]
-    assert mail.ask("replayJob", **replay)["ok"]
+    assert mail.ask("sendAdd", **replay)["ok"]
     same(mail.versions(), [2, 4])
 
 
@@ -85,7 +84,7 @@ def test_a_replay_that_becomes_blocked_adds_nothing(mail):
     contains(prediction["why"], "will create a job")
     mail.add(2, "user:42")
     same(mail.preview_replay(1, 1)[0]["blockingKey"]["key"], "user:42")
-    contains(mail.ask("replayJob", **replay)["message"], "Deduplicated")
+    contains(mail.ask("sendAdd", **replay)["message"], "Deduplicated")
     same(mail.versions(), [2])
 
 
@@ -126,7 +125,7 @@ def test_the_preview_the_result_and_the_log_agree(server, library, state):
             if state == "completed":
                 call("complete", id=job)
             prediction, replay = mail.preview_replay(mail.ask("adds", limit=1)["rows"][0]["seq"], 2)
-            message = mail.ask("replayJob", **replay)["message"]
+            message = mail.ask("sendAdd", **replay)["message"]
             logged = mail.ask("adds", limit=1)["rows"][0]
             predicted, reported = AGREEMENT.get(logged["decision"], ("will create a job", "Created"))
             facts = (prediction["chip"], predicted in prediction["why"], reported in message,

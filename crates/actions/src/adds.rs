@@ -3,11 +3,12 @@
 use crate::why::recent_adds;
 use crate::{ActionError, queue_name};
 use onceover_backend::{
-    Add, AddJob, AddResult, AddTarget, Backend, Capability, Decision, Error, ErrorKind, Guarded, Job, Loss, NewJob,
-    Plan, QueueName, ReplayEdits, ReplayJob, ReplaySource,
+    Add, AddEdits, AddJob, AddResult, AddTarget, Backend, Capability, Caveat, Consequence, Decision, Error, ErrorKind,
+    Guarded, Job, Loss, NewJob, OriginalAdd, Plan, Prediction, QueueName, Refusal,
 };
+use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::time::Millis;
-use onceover_explain::text::decision::add_result_sentence;
+use onceover_explain::text::decision::{add_result_sentence, predicted_sentences};
 use onceover_explain::text::words::{code, exact_duration, visible, visible_sentence};
 use serde::de::IgnoredAny;
 
@@ -100,44 +101,83 @@ pub async fn new_queue_warning(backend: &dyn Backend, target: &AddTarget) -> Opt
     Some(queue_name::with_suggestion(backend, &target.queue.name, warning).await.message)
 }
 
-/// Sends a planned add.
+/// Sends a planned add or replay.
 ///
 /// # Errors
-/// The job is invalid, or the add failed or may have been applied.
-pub async fn add(backend: &Guarded, plan: Plan<AddJob>) -> Result<AddReport, ActionError> {
-    check_payload(&plan.job.data)?;
-    let (losses, changed) =
-        (plan.losses.clone(), "Nothing was added. The job that holds the key or ID changed after the preview.");
-    Ok(AddReport::new(backend.add(plan).await?.ok_or_else(|| ActionError::Refused(changed.to_owned()))?, &losses))
+/// The preview is out of date, or the add failed or may have been applied.
+pub async fn send(backend: &Guarded, plan: Plan<AddJob>) -> Result<AddReport, ActionError> {
+    let losses = plan.prediction.losses.clone();
+    match backend.add(plan).await? {
+        Ok(result) => Ok(AddReport::new(result, &losses)),
+        Err(change) => Err(ActionError::Refused(format!("Nothing was added. {change}"))),
+    }
 }
 
-/// Returns one sentence for each thing that an add would delete.
-pub fn loss_warnings(losses: &[Loss]) -> impl Iterator<Item = String> {
-    losses.iter().map(|loss| visible_sentence(&loss.to_string()))
+/// What an add does to other work, as sentences.
+pub struct Warnings {
+    pub losses: Vec<String>,
+    /// Set if the new job would run beside an unfinished one that has its key without holding it.
+    pub twin: Option<String>,
+    /// Set if the search for such a job was incomplete. For a replay, that is reported in `twin`.
+    pub note: Option<String>,
 }
 
-/// Returns one sentence for each effect of a replay on other work.
-pub fn replay_warnings(plan: &ReplayJob) -> Vec<String> {
-    loss_warnings(&plan.losses).chain(twin_warning(plan)).collect()
+impl Warnings {
+    /// Searches the queue for a twin. For a new add, only the start of a long queue is searched.
+    pub async fn read(backend: &Guarded, plan: &AddJob, is_replay: bool) -> Result<Warnings, Error> {
+        let Prediction { add, decision, losses, .. } = &plan.prediction;
+        let losses = losses.iter().map(|loss| visible_sentence(&loss.to_string())).collect();
+        let mut warnings = Warnings { losses, twin: None, note: None };
+        let is_beside_owner = matches!(decision, DecisionCode::Replaced | DecisionCode::Moved);
+        if let Some(key) = &add.key
+            && decision.outcome() == Outcome::Created
+            && !is_beside_owner
+        {
+            match backend.find_twin(&plan.request.queue, key, !is_replay).await? {
+                Some(Consequence::MayRunTwice { reason, .. }) if !is_replay => {
+                    warnings.note = Some(format!("Older jobs with this key were not ruled out. {reason}"));
+                }
+                twin => warnings.twin = twin.map(|twin| visible_sentence(&twin.to_string())),
+            }
+        }
+        Ok(warnings)
+    }
+
+    pub fn all(&self) -> Vec<String> {
+        self.losses.iter().chain(&self.twin).cloned().collect()
+    }
 }
 
-/// Says that a replay would run beside an unfinished job with the same key.
-pub fn twin_warning(plan: &ReplayJob) -> Option<String> {
-    plan.twin.as_ref().map(|twin| visible_sentence(&twin.to_string()))
+/// A planned replay, and what its preview says.
+pub struct Replay {
+    pub plan: Plan<AddJob>,
+    /// The predicted decision, and where the request comes from unless that is simply the add log.
+    pub summary: String,
+    pub warnings: Warnings,
+}
+
+async fn plan_original(backend: &Guarded, original: OriginalAdd, payload: Option<&str>) -> Result<Replay, Error> {
+    payload.map(check_payload).transpose()?;
+    let edits = AddEdits { data: payload.map(str::to_owned), job: None };
+    original.check(&edits)?;
+    let plan = backend.plan_request(&original.request, &edits).await?;
+    let mut summary = predicted_sentences(&plan.prediction);
+    if let Some(caveat) = original.caveat.filter(|caveat| payload.is_none() || matches!(caveat, Caveat::Rebuilt(_))) {
+        summary += &format!(" {}", visible_sentence(&caveat.to_string()));
+    }
+    Ok(Replay { warnings: Warnings::read(backend, &plan, true).await?, plan, summary })
 }
 
 /// Plans to send a job's add again, with `payload` (JSON) instead of its own if given. Changes nothing.
 ///
 /// # Errors
 /// The payload is not valid JSON, the job cannot be replayed, or the request failed.
-pub async fn plan_replay(backend: &Guarded, job: &Job, payload: Option<&str>) -> Result<Plan<ReplayJob>, Error> {
-    payload.map(check_payload).transpose()?;
-    backend
-        .plan_replay(ReplaySource::Job(Box::new(job.clone())), ReplayEdits::with_data(payload.map(str::to_owned)))
-        .await
+pub async fn plan_replay(backend: &Guarded, job: &Job, payload: Option<&str>) -> Result<Replay, Error> {
+    let replay = plan_original(backend, backend.original_of_job(job, payload.is_none()).await?, payload).await?;
+    Ok(Replay { plan: replay.plan.selected_by(job, payload.is_none()), ..replay })
 }
 
-/// Plans to send the add log's entry `number` again, with `payload` (JSON) instead of its own if given. Changes nothing.
+/// Works like [`plan_replay`], for the add log's entry `number`.
 ///
 /// # Errors
 /// The server has no add log, the queue has no such entry, or the entry cannot be replayed.
@@ -146,7 +186,7 @@ pub async fn plan_logged_replay(
     queue: &str,
     number: u64,
     payload: Option<&str>,
-) -> Result<Plan<ReplayJob>, ActionError> {
+) -> Result<Replay, ActionError> {
     payload.map(check_payload).transpose()?;
     if !has_add_log(backend) {
         let message = format!("{} has no add log. Replay a job by its ID instead.", backend.title());
@@ -156,13 +196,13 @@ pub async fn plan_logged_replay(
     let Some(add) = backend.load_add(&wanted).await? else {
         return Err(ActionError::Refused(format!("The add log has no add #{number} in {}.", visible(queue))));
     };
-    if add.links.is_none() || (payload.is_none() && add.data.as_ref().is_some_and(|data| !data.is_loaded())) {
-        let message = format!("Add #{number} cannot be replayed, because it was invalid or only part of it was kept.");
-        return Err(ActionError::Refused(message));
+    match backend.original_of_add(&add, payload.is_none()).await {
+        Ok(original) if original.has_payload || payload.is_some() => {
+            Ok(plan_original(backend, original, payload).await?)
+        }
+        Err(error) if error != Refusal::NotRecorded.into() => Err(error.into()),
+        _ => Err(ActionError::Refused(Refusal::NotRecorded.to_string())),
     }
-    Ok(backend
-        .plan_replay(ReplaySource::Add(Box::new(add)), ReplayEdits::with_data(payload.map(str::to_owned)))
-        .await?)
 }
 
 /// Returns whether [`Add::id`] is the number of an entry in a broker's add log.
@@ -180,21 +220,4 @@ pub async fn newest_discarded(backend: &dyn Backend, queue: &QueueName, names: &
         );
     }
     found.into_iter().max_by_key(|add| add.at)
-}
-
-/// Sends a planned replay. Deduplication applies as to any other add.
-///
-/// # Errors
-/// The job has changed, or the add failed or may have been applied.
-pub async fn replay(backend: &Guarded, plan: Plan<ReplayJob>) -> Result<AddReport, ActionError> {
-    let changed = match plan.source {
-        ReplaySource::Job(_) => {
-            "Nothing was added. The job was edited or removed after it was loaded, or the replay would delete work that the preview did not name."
-        }
-        ReplaySource::Add(_) | ReplaySource::Copy(_) => {
-            "Nothing was added. The job that holds the key changed after the preview."
-        }
-    };
-    let losses = plan.losses.clone();
-    Ok(AddReport::new(backend.replay(plan).await?.ok_or_else(|| ActionError::Refused(changed.to_owned()))?, &losses))
 }

@@ -54,8 +54,8 @@ pub struct Add {
     pub is_payload_discarded: bool,
     /// The fault that a test injected into this add.
     pub fault: Option<String>,
-    /// The links of the requested job, if the server recorded the whole request.
-    pub links: Option<Box<crate::JobLinks>>,
+    /// Whether a broker recorded the whole name and options of this BullMQ or Bull add.
+    pub has_request: bool,
     pub trace: crate::trace::AddTrace,
 }
 
@@ -69,6 +69,10 @@ impl Add {
     /// Returns the add's number, if it comes from a broker's add log. Only such a log has both numbers as IDs and clients.
     pub fn seq(&self) -> Option<u64> {
         self.id.parse().ok().filter(|_| self.client.is_some())
+    }
+
+    pub fn is_injected_duplicate(&self) -> bool {
+        self.fault.as_deref() == Some(onceover_engine::model::fault::Fault::DuplicateAdd.as_str())
     }
 
     /// Returns whether the add created a job at once.
@@ -172,4 +176,12 @@ pub struct AddResult {
     pub decision: Decision,
     /// The ID of the created or existing job.
     pub job: String,
+    /// The add's number in the log and the explanation of its decision, if the broker is in this process.
+    pub logged: Option<(u64, String)>,
+}
+
+impl AddResult {
+    pub fn new(decision: Decision, job: String) -> AddResult {
+        AddResult { decision, job, logged: None }
+    }
 }

@@ -1,12 +1,11 @@
-//! Applies plans. These methods are the only callers of [`Writer`](crate::Writer).
+//! Applies plans.
 
 use crate::budget::BATCH_SIZE;
 use crate::tally::Counted;
 use crate::twins::Twins;
 use crate::{
-    AddJob, AddResult, Backend, Capability, ChangeJobs, CleanBatch, CleanJobs, Cleaned, Consequence, EditJob, Error,
-    ErrorKind, Guarded, Instant, Job, JobAction, JobLinks, KeyKind, Outcome, Plan, ReleaseKeys, ReplayJob,
-    ReplaySource, RestoreKeys, Result, SetPaused, Target,
+    Backend, Capability, ChangeJobs, CleanBatch, CleanJobs, Cleaned, Consequence, EditJob, Error, ErrorKind, Guarded,
+    Instant, Job, JobAction, JobLinks, KeyKind, Outcome, Plan, ReleaseKeys, RestoreKeys, Result, SetPaused, Target,
 };
 use std::time::Duration;
 
@@ -35,38 +34,6 @@ impl Guarded {
     pub async fn set_paused(&self, plan: Plan<SetPaused>) -> Result<()> {
         let SetPaused { queue, is_paused } = self.open(plan, Capability::Pause).await?;
         self.write_one(Capability::Pause, self.backend.set_paused(&queue, is_paused)).await
-    }
-
-    /// Returns `None` if the add would delete something that the plan does not name.
-    pub async fn add(&self, plan: Plan<AddJob>) -> Result<Option<AddResult>> {
-        let AddJob { queue, job, losses } = self.open(plan, Capability::Add).await?;
-        if !self.counted_error(self.add_losses(&queue, &job).await)?.iter().all(|loss| losses.contains(loss)) {
-            return Ok(None);
-        }
-        self.write_one(Capability::Add, self.backend.add(&queue, &job)).await.map(Some)
-    }
-
-    /// Replays an add. Returns `None` if the job is gone, its ID has been reused, the payload to be sent has been edited, or the add
-    /// would delete something that the plan does not name.
-    pub async fn replay(&self, plan: Plan<ReplayJob>) -> Result<Option<AddResult>> {
-        let ReplayJob { source, edits, losses, .. } = self.open(plan, Capability::Replay).await?;
-        if let ReplaySource::Job(job) = &source {
-            let current = self.job(&job.queue.to_string(), &job.id).await?.map(|detail| detail.job);
-            if !current
-                .is_some_and(|now| now.added_at == job.added_at && (edits.data.is_some() || now.may_have_data_of(job)))
-            {
-                return Ok(None);
-            }
-        }
-        if !self.replay_losses(&source, &edits).await?.iter().all(|loss| losses.contains(loss)) {
-            return Ok(None);
-        }
-        let write = match &source {
-            ReplaySource::Job(job) => self.backend.replay(job, &edits),
-            ReplaySource::Add(add) => self.backend.replay_add(add, &edits),
-            ReplaySource::Copy(copy) => self.backend.replay_copy(copy, &edits),
-        };
-        self.write_one(Capability::Replay, write).await.map(Some)
     }
 
     pub async fn edit_data(&self, plan: Plan<EditJob>) -> Result<Outcome> {
@@ -181,7 +148,7 @@ impl Guarded {
     }
 
     /// Reports an error that stops a change to the counter.
-    fn counted_error<T>(&self, result: Result<T>) -> Result<T> {
+    pub(crate) fn counted_error<T>(&self, result: Result<T>) -> Result<T> {
         result.inspect_err(|error| {
             self.counter.iter().for_each(|counter| counter.record(&Outcome::Failed(error.clone())))
         })
@@ -194,6 +161,7 @@ impl Guarded {
         change: impl Future<Output = Result<T>>,
     ) -> Result<T> {
         self.check_write(capability)?;
+        *self.last_twin.lock() = None;
         let timed_out = || Err(Error::new(ErrorKind::Unconfirmed, self.timed_out().message));
         let change = async { self.in_time(change).await.unwrap_or_else(timed_out) };
         match &self.counter {

@@ -78,31 +78,20 @@ impl NewJob {
     }
 }
 
-/// How a replay differs from its original add.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ReplayEdits {
-    /// The payload as JSON.
-    pub data: Option<String>,
-    /// Empty for the library's default name.
-    pub name: Option<String>,
-    /// Supplies the job ID, the delay, the key and its options. The add keeps its other options.
-    pub options: Option<NewJob>,
-    /// Whether the add gets the `replace` option.
-    pub replace: bool,
-}
-
-impl ReplayEdits {
-    pub fn with_data(data: Option<String>) -> ReplayEdits {
-        ReplayEdits { data, ..ReplayEdits::default() }
-    }
-}
-
 /// A job's `backoff` option.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RetryDelay {
     /// `fixed` or `exponential`. `None` means whatever the server does with a plain number.
     pub kind: Option<&'static str>,
     pub delay_ms: u64,
+}
+
+impl RetryDelay {
+    /// Reads the option, which is a number or an object. A custom strategy has no `kind`.
+    pub fn parse(option: &serde_json::Value) -> Option<RetryDelay> {
+        let delay_ms = crate::scripted::loose_number(option.get("delay").unwrap_or(option))? as u64;
+        Some(RetryDelay { kind: ["fixed", "exponential"].into_iter().find(|kind| option["type"] == *kind), delay_ms })
+    }
 }
 
 /// The queue that an add would go to.

@@ -1,8 +1,8 @@
 //! Plans and applies the changes to a whole flow.
 
 use crate::{
-    Add, AddKey, AddResult, Backend, Capability, Change, Consequence, Error, ErrorKind, Flow, Guarded, Job, JobAction,
-    JobChange, JobState, KeyKind, Outcome, Plan, QueueName, Refusal, Result,
+    Backend, Capability, Change, Consequence, Error, ErrorKind, Flow, Guarded, Job, JobAction, JobChange, JobState,
+    Outcome, Plan, QueueName, Refusal, Result,
 };
 use std::collections::HashSet;
 
@@ -23,23 +23,9 @@ pub struct RemoveFlow {
     pub with_deferred_add: Vec<String>,
 }
 
-/// Only [`Guarded::plan_flow_replay`] creates one.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct ReplayFlow {
-    /// Parents first.
-    pub adds: Vec<Add>,
-}
-
 impl Change for RemoveFlow {
     fn queue(&self) -> Option<&QueueName> {
         self.jobs.first().map(|job| &job.queue)
-    }
-}
-
-impl Change for ReplayFlow {
-    fn queue(&self) -> Option<&QueueName> {
-        self.adds.first().map(|add| &add.queue)
     }
 }
 
@@ -133,47 +119,5 @@ impl Guarded {
             }
         }
         Ok(with_deferred_add)
-    }
-
-    /// Plans to send the recorded adds of a flow again. Fails unless each would create a job, because a flow cannot lack one.
-    pub async fn plan_flow_replay(&self, adds: Vec<Add>) -> Result<Plan<ReplayFlow>> {
-        self.capabilities().require(Capability::Replay)?;
-        self.check_flow_replay(&adds).await?;
-        Ok(self.plan(ReplayFlow { adds }))
-    }
-
-    pub async fn replay_flow(&self, plan: Plan<ReplayFlow>) -> Result<Vec<AddResult>> {
-        let ReplayFlow { adds } = self.open(plan, Capability::Replay).await?;
-        self.check_flow_replay(&adds).await?;
-        self.write_one(Capability::Replay, self.backend.replay_flow(&adds)).await
-    }
-
-    async fn check_flow_replay(&self, adds: &[Add]) -> Result<()> {
-        let mut taken = HashSet::new();
-        for add in adds {
-            let links = add.links.as_deref().ok_or(Refusal::NotRecorded)?;
-            if links.is_in_group {
-                return Err(Refusal::InGroup.into());
-            }
-            for (kind, name) in [(KeyKind::JobId, &add.requested_id), (KeyKind::Key, &add.key)] {
-                if let Some(name) = name
-                    && !taken.insert((&add.queue, kind, name))
-                {
-                    return Err(refusal(format!("The flow uses `{name}` for several jobs, so it cannot be replayed.")));
-                }
-            }
-            let key = AddKey { key: add.key.clone(), dedup: links.dedup, is_from_rule: false };
-            let prediction = self.predict_add(&add.queue.to_string(), add.requested_id.as_deref(), key).await?;
-            if let Some(held) = prediction.held {
-                let name = &held.key;
-                return Err(refusal(match held.kind {
-                    KeyKind::JobId => {
-                        format!("The flow's job ID `{name}` is still in use. Remove that job or its flow first.")
-                    }
-                    KeyKind::Key => format!("The flow's key `{name}` is still held. Release it first."),
-                }));
-            }
-        }
-        Ok(())
     }
 }

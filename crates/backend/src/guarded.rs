@@ -7,10 +7,9 @@ use crate::record::JobEnd;
 use crate::runs::RunHistory;
 use crate::tally::ChangeCounter;
 use crate::{
-    Add, AddKey, AddSource, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleanup, Content, Error, ErrorKind,
-    IdentityCheck, Job, JobAction, JobDetail, JobField, JobIdScope, JobLinks, JobsQuery, Key, MinuteCount, NewJob,
-    Omission, Page, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Result, Schedule, System, TwinSearch, Writer,
-    async_trait,
+    Add, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleanup, Content, Error, ErrorKind, IdentityCheck,
+    Job, JobAction, JobDetail, JobField, JobIdScope, JobLinks, JobsQuery, Key, MinuteCount, Omission, Page, Pages,
+    Queue, QueueName, QueuePolicy, QueueUpdate, Result, Schedule, System, TwinSearch, Writer, async_trait,
 };
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -45,6 +44,7 @@ pub struct Guarded {
     access: Mutex<WriteAccess>,
     pub(crate) time_limit: Duration,
     is_in_process: bool,
+    pub(crate) last_twin: Mutex<Option<crate::twins::CachedTwin>>,
     pub(crate) counter: Option<Arc<ChangeCounter>>,
 }
 
@@ -60,6 +60,7 @@ impl Guarded {
             time_limit: CALL_TIMEOUT,
             is_in_process: false,
             counter: None,
+            last_twin: Mutex::default(),
         }
     }
 
@@ -301,15 +302,6 @@ impl Backend for Guarded {
 
     async fn find_twins(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<()> {
         self.read(self.backend.find_twins(queue, search)).await
-    }
-
-    async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<()> {
-        self.capabilities().require(Capability::Add)?;
-        self.read(self.backend.check_add(queue, job)).await
-    }
-
-    async fn key_under_rule(&self, add: AddSource<'_>) -> Result<Option<AddKey>> {
-        self.read(self.backend.key_under_rule(add)).await
     }
 
     fn old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Box<dyn Pages<Job>> {

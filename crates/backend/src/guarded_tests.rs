@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::job::job_tests::job;
-use crate::{JobChange, Outcome, Plan, ReleaseKeys, ReplayJob, Selection, SetPaused};
+use crate::{AddJob, JobChange, Outcome, Plan, ReleaseKeys, Selection, SetPaused};
 use std::future::pending;
 
 /// How [`Careless`] responds to the batch after the first.
@@ -128,15 +128,12 @@ async fn changes_need_write_access() {
     for access in [WriteAccess::Denied, WriteAccess::Until(Instant::now())] {
         guarded.set_write_access(access);
         assert_eq!(apply(&guarded, plan_removal(&guarded, 1).await).await.unwrap_err().kind, ErrorKind::ReadOnly);
-        let replay = guarded.plan(ReplayJob {
+        let add = guarded.plan(AddJob {
+            request: crate::AddRequest::default(),
             prediction: crate::Prediction::default(),
-            twin: None,
-            source: crate::ReplaySource::Job(Box::new(job("", ""))),
-            edits: crate::ReplayEdits::default(),
-            original: crate::NewJob::default(),
-            losses: Vec::new(),
+            selected: None,
         });
-        assert_eq!(guarded.replay(replay).await.unwrap_err().kind, ErrorKind::ReadOnly);
+        assert_eq!(guarded.add(add).await.unwrap_err().kind, ErrorKind::ReadOnly);
     }
     assert!(backend.batches.lock().is_empty());
 }

@@ -5,10 +5,10 @@ use crate::other_libraries::Libraries;
 use crate::record::JobEnd;
 use crate::runs::RunHistory;
 use crate::{
-    Add, AddResult, AddTarget, AddsMode, Backend, Capabilities, CleanBatch, Cleaned, Cleanup, Guarded, IdentityCheck,
-    Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks, JobSearch, JobsQuery, Key, NewJob, Omission,
-    Outcome, Page, Pages, Queue, QueueIdentity, QueueName, QueuePolicy, QueueSystem, ReplayEdits, Result, Schedule,
-    System, TwinSearch, WaitingParent, Writer, async_trait,
+    Add, AddEdits, AddRequest, AddResult, AddTarget, AddsMode, Backend, Capabilities, CleanBatch, Cleaned, Cleanup,
+    Guarded, IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks, JobSearch, JobsQuery,
+    Key, LogSelection, Omission, OriginalAdd, Outcome, Page, Pages, PreparedAdd, Queue, QueueIdentity, QueueName,
+    QueuePolicy, QueueSystem, Result, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
 };
 use std::sync::Arc;
 
@@ -56,7 +56,9 @@ macro_rules! named {
 
 named! {
     Add: queue held_key,
+    AddRequest: queue,
     AddTarget: queue,
+    OriginalAdd: request,
     crate::Blocker: queue,
     Job: queue,
     JobDetail: job,
@@ -252,10 +254,6 @@ impl Backend for Labeled {
         Ok(self.inner.add_target(&qualified(queue)).await?.labeled(self.system))
     }
 
-    async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<()> {
-        self.inner.check_add(&queue.unlabeled(), job).await
-    }
-
     fn old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Box<dyn Pages<Job>> {
         self.list(self.inner.old_jobs(&queue.unlabeled(), cleanup))
     }
@@ -275,16 +273,25 @@ impl Writer for Labeled {
         self.inner.change_jobs(&unlabeled(jobs), change).await
     }
 
-    async fn replay(&self, job: &Job, edits: &ReplayEdits) -> Result<AddResult> {
-        self.inner.replay(&job.unlabeled(), edits).await
+    async fn logged_requests(&self, selection: LogSelection<'_>) -> Result<Vec<OriginalAdd>> {
+        let found = match selection {
+            LogSelection::CreatorOf(job) => self.inner.logged_requests(LogSelection::CreatorOf(&job.unlabeled())).await,
+            LogSelection::Range(..) => self.inner.logged_requests(selection).await,
+        };
+        Ok(found?.labeled(self.system))
     }
 
-    async fn replay_add(&self, add: &Add, edits: &ReplayEdits) -> Result<AddResult> {
-        self.inner.replay_add(&add.unlabeled(), edits).await
+    async fn rebuild_add(&self, job: &Job, with_data: bool) -> Result<OriginalAdd> {
+        Ok(self.inner.rebuild_add(&job.unlabeled(), with_data).await?.labeled(self.system))
     }
 
-    async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult> {
-        self.inner.add(&queue.unlabeled(), job).await
+    async fn prepare_add(&self, base: &AddRequest, edits: &AddEdits) -> Result<PreparedAdd> {
+        let prepared = self.inner.prepare_add(&base.unlabeled(), edits).await?;
+        Ok(PreparedAdd { request: prepared.request.labeled(self.system), ..prepared })
+    }
+
+    async fn add(&self, request: &AddRequest) -> Result<AddResult> {
+        self.inner.add(&request.unlabeled()).await
     }
 
     async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<()> {

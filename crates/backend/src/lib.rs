@@ -25,6 +25,7 @@
 
 pub mod activity;
 mod add;
+mod add_plan;
 mod administer;
 mod apply;
 pub mod budget;
@@ -34,6 +35,7 @@ mod consequence;
 mod content;
 mod error;
 mod flow_reader;
+mod flow_replay;
 mod flows;
 mod guarded;
 mod identity;
@@ -44,7 +46,6 @@ mod key;
 mod key_health;
 mod labeled;
 mod list_cursor;
-mod loss;
 pub mod other_libraries;
 mod pages;
 mod plan;
@@ -54,6 +55,7 @@ mod queue_health;
 mod queue_identity;
 pub mod record;
 mod refusal;
+mod request;
 mod row_limit;
 pub mod runs;
 pub mod scripted;
@@ -66,16 +68,18 @@ mod twins;
 mod writer;
 
 pub use add::{Add, AddResult, AddsMode, Decision};
+pub use add_plan::{AddJob, Loss};
 pub use administer::{DeleteSchedule, LOCAL_ONLY, ListedJob, Purge, PurgeQueue, Purged, SetKeyTtl};
 pub use async_trait::async_trait;
 pub use budget::LARGE_BYTES;
 pub use capability::{Capabilities, Capability};
-pub use change::{AddTarget, CleanBatch, Cleaned, Cleanup, NewJob, Outcome, ReplayEdits, RetryDelay};
+pub use change::{AddTarget, CleanBatch, Cleaned, Cleanup, NewJob, Outcome, RetryDelay};
 pub use consequence::{Candidate, Consequence, Selection, Target, Targets};
 pub use content::{Content, decode_escapes, format_bytes};
 pub use error::{Error, ErrorKind, Result, explain_rejection};
 pub use flow_reader::{Flow, FlowLink, FlowMember, FlowNode, LinkKind};
-pub use flows::{FLOW_JOBS_MAX, RemoveFlow, ReplayFlow};
+pub use flow_replay::{BatchMember, NOT_SENT_TOGETHER, ReplayFlow, random_uuid};
+pub use flows::{FLOW_JOBS_MAX, RemoveFlow};
 pub use guarded::{Guarded, WriteAccess};
 pub use identity::IdentityCheck;
 pub use job::{
@@ -86,12 +90,8 @@ pub use key::{
 };
 pub use key_health::{Doubt, KeyHealth, StuckReason};
 pub use list_cursor::ListCursor;
-pub use loss::{AddKey, AddSource, Loss};
 pub use pages::{Failing, Omission, Page, Pages};
-pub use plan::{
-    AddJob, Change, ChangeJobs, CleanJobs, EditJob, JobCopy, Plan, ReleaseKeys, ReplayJob, ReplaySource, RestoreKeys,
-    SetPaused,
-};
+pub use plan::{Change, ChangeJobs, CleanJobs, EditJob, Plan, ReleaseKeys, RestoreKeys, SetPaused};
 pub use prediction::{KeyOwner, Prediction, decide_duplicate};
 pub use queue::{
     Limits, MinuteCount, Queue, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause, Throttle,
@@ -100,6 +100,9 @@ pub use queue::{
 pub use queue_health::{Gap, MAX_WAIT_MS, QueueHealth, QueueStatus, WORKER_RESTART_MS};
 pub use queue_identity::{NameMatch, Namesakes, QueueIdentity, QueueName, QueueSystem, resolve_queue};
 pub use refusal::{FAILED_NOT_EDITABLE, JobAction, JobLinks, Refusal};
+pub use request::{
+    AddEdits, AddKey, AddRequest, CLOCK_SKEW_MAX_MS, Caveat, LogSelection, OriginalAdd, PreparedAdd, apply_option_edits,
+};
 pub use row_limit::{OmissionLog, RowLimit};
 pub use system::{QueuePolicy, System};
 pub use tally::{ChangeCounter, Tally};
@@ -336,16 +339,6 @@ pub trait Backend: Send + Sync {
     async fn add_target(&self, queue: &str) -> Result<AddTarget> {
         let exists = self.has_queue(queue).await?;
         Ok(AddTarget { queue: QueueName { prefix: None, name: queue.to_owned() }, exists })
-    }
-
-    /// Fails if [`Writer::add`] is known to reject the job. Changes nothing.
-    async fn check_add(&self, _queue: &QueueName, _job: &NewJob) -> Result<()> {
-        Ok(())
-    }
-
-    /// Returns the key that the queue's deduplication rule gives an add, or `None` if the add keeps its own key and options.
-    async fn key_under_rule(&self, _add: AddSource<'_>) -> Result<Option<AddKey>> {
-        Ok(None)
     }
 
     /// Lists the jobs that are old enough for a cleanup, oldest first, without their names, payloads and errors. The list may end

@@ -1,9 +1,8 @@
 //! Plans. A preview shows one, and a confirmation applies it. [`Guarded`] has no way to change a server without a plan.
 
 use crate::{
-    Add, Backend, Candidate, Cleanup, Consequence, DeleteSchedule, Guarded, Instant, Job, JobAction, JobChange,
-    JobLinks, Key, Loss, NewJob, Prediction, PurgeQueue, QueueName, Refusal, ReplayEdits, Result, Selection, SetKeyTtl,
-    Target, Targets,
+    AddJob, Backend, Candidate, Cleanup, DeleteSchedule, Guarded, Instant, Job, JobAction, JobChange, Key, PurgeQueue,
+    QueueName, Refusal, Result, Selection, SetKeyTtl, Target, Targets,
 };
 use std::collections::HashSet;
 use std::ops::Deref;
@@ -47,75 +46,6 @@ pub struct RestoreKeys(pub Vec<Key>);
 pub struct SetPaused {
     pub queue: QueueName,
     pub is_paused: bool,
-}
-
-/// Adds a job, and creates the queue if necessary. Only [`Guarded::plan_add`] creates one.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct AddJob {
-    pub queue: QueueName,
-    pub job: NewJob,
-    pub losses: Vec<Loss>,
-}
-
-/// Where a replay gets its name, payload and options.
-#[derive(Debug)]
-pub enum ReplaySource {
-    Job(Box<Job>),
-    /// An add that has [`Add::links`].
-    Add(Box<Add>),
-    Copy(Box<JobCopy>),
-}
-
-/// The add of a job that has a custom ID. It can be replayed after the job has been removed to free that ID.
-#[derive(Clone, Debug)]
-pub struct JobCopy {
-    pub job: Job,
-    pub links: JobLinks,
-    /// The name and options, and then the payload, in the backend's own format.
-    pub fields: serde_json::Value,
-    pub data: Option<Vec<u8>>,
-}
-
-impl ReplaySource {
-    pub fn queue(&self) -> &QueueName {
-        match self {
-            ReplaySource::Job(job) => &job.queue,
-            ReplaySource::Add(add) => &add.queue,
-            ReplaySource::Copy(copy) => &copy.job.queue,
-        }
-    }
-
-    pub fn name(&self) -> &str {
-        match self {
-            ReplaySource::Job(job) => &job.name,
-            ReplaySource::Add(add) => add.name.as_deref().unwrap_or_default(),
-            ReplaySource::Copy(copy) => &copy.job.name,
-        }
-    }
-
-    pub fn key(&self) -> Option<&str> {
-        match self {
-            ReplaySource::Job(job) => job.key.as_deref(),
-            ReplaySource::Add(add) => add.key.as_deref(),
-            ReplaySource::Copy(copy) => copy.job.key.as_deref(),
-        }
-    }
-}
-
-/// Sends an add again. Only [`Guarded::plan_replay`] creates one.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct ReplayJob {
-    pub source: ReplaySource,
-    pub edits: ReplayEdits,
-    /// The add's own name, job ID, delay, key and deduplication options.
-    pub original: NewJob,
-    pub losses: Vec<Loss>,
-    /// The decision at the time of the preview.
-    pub prediction: Prediction,
-    /// Set if the new job would run beside an unfinished one that has its key without holding it.
-    pub twin: Option<Consequence>,
 }
 
 /// Replaces a job's payload with JSON.
@@ -162,8 +92,7 @@ queue_of! {
     ReleaseKeys: |plan| plan.keys.first().map(|key| &key.queue),
     RestoreKeys: |plan| plan.0.first().map(|key| &key.queue),
     SetPaused: |plan| Some(&plan.queue),
-    AddJob: |plan| Some(&plan.queue),
-    ReplayJob: |plan| Some(plan.source.queue()),
+    AddJob: |plan| Some(&plan.request.queue),
     EditJob: |plan| Some(&plan.job.queue),
     ChangeJobs: |plan| plan.targets.first().map(|target| &target.job).or(plan.skipped.first().map(|(job, _)| job)).map(|job| &job.queue),
     CleanJobs: |plan| Some(&plan.queue),

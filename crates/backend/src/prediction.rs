@@ -1,9 +1,11 @@
 //! Predicts the decision for an add. Dry runs, replays, plans and `why` all use [`decide_duplicate`], which applies the engine's rule sets.
 
 use crate::{
-    AddKey, Backend, BoxFuture, Dedup, ErrorKind, Guarded, JobAction, JobChange, JobState, Key, Loss, Result, System,
+    AddKey, Backend, BoxFuture, Consequence, Dedup, ErrorKind, Guarded, JobAction, JobChange, JobState, Key, Loss,
+    PreparedAdd, Result, System,
 };
 use onceover_engine::DedupDecision;
+use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_spec::DedupRequest;
 use onceover_engine::model::job_state::JobState as EngineState;
 use onceover_engine::model::key::{DecisionCode, DedupPolicy, Outcome};
@@ -21,6 +23,10 @@ pub struct Prediction {
     /// Whether the add would replace the key's owner if it had `replace`.
     pub can_replace: bool,
     pub losses: Vec<Loss>,
+    /// When the job of a [`Loss::FinishedJob`] was added.
+    pub finished_job_added_at: Option<i64>,
+    /// See [`PreparedAdd::record`]. It supplies the decision, and more facts for its explanation.
+    pub record: Option<Box<AddRecord>>,
 }
 
 /// What a decision depends on, apart from the add itself.
@@ -77,6 +83,16 @@ fn engine_state(state: JobState) -> Option<EngineState> {
 }
 
 impl Prediction {
+    /// Identifies each loss together with the creation time of its job, because another job can take the same ID.
+    pub fn loss_versions(&self) -> Vec<String> {
+        let owner_added_at = self.held.as_ref().and_then(|key| key.owner.as_ref()?.added_at);
+        let version = |loss: &Loss| match loss {
+            Loss::FinishedJob(..) => format!("{loss:?} {:?}", self.finished_job_added_at),
+            _ => format!("{loss:?} {owner_added_at:?}"),
+        };
+        self.losses.iter().map(version).collect()
+    }
+
     /// Completes the prediction for an add whose job ID is free, and whose key is `held`.
     fn meet_key(&mut self, system: System, held: Key, owner: KeyOwner) {
         let dedup = self.add.dedup;
@@ -103,19 +119,27 @@ impl Prediction {
 
 impl Guarded {
     /// Reads the job ID and the key of an add, and predicts its decision. The queue need not exist.
-    pub fn predict_add<'a>(
-        &'a self,
-        queue: &'a str,
-        id: Option<&'a str>,
-        add: AddKey,
-    ) -> BoxFuture<'a, Result<Prediction>> {
+    pub(crate) fn predict_add<'a>(&'a self, add: &'a PreparedAdd) -> BoxFuture<'a, Result<Prediction>> {
         Box::pin(async move {
-            let mut prediction = Prediction { add, has_custom_id: id.is_some(), ..Prediction::default() };
-            match self.complete_prediction(queue, id, &mut prediction).await {
+            let id = add.request.job.id.as_deref();
+            let mut prediction = Prediction {
+                add: add.key.clone(),
+                has_custom_id: id.is_some(),
+                record: add.record.clone(),
+                ..Prediction::default()
+            };
+            match self.complete_prediction(&add.request.queue.to_string(), id, &mut prediction).await {
                 // The add will create its queue.
-                Err(error) if error.kind == ErrorKind::InvalidInput => Ok(prediction),
-                result => result.map(|()| prediction),
+                Err(error) if error.kind == ErrorKind::InvalidInput => {}
+                result => result?,
             }
+            if let Some(record) = &add.record {
+                prediction.decision = record.decision.code;
+            }
+            if prediction.decision.outcome() == Outcome::Rejected {
+                prediction.losses.clear();
+            }
+            Ok(prediction)
         })
     }
 
@@ -126,11 +150,13 @@ impl Guarded {
                 prediction.held = Some(held);
                 return Ok(());
             }
+            // bunqueue's job IDs span all queues.
             if !self.system().is_on_redis()
-                && let Some(finished) = self.job(queue, id).await?
-                && !finished.job.state.is_unfinished()
+                && let Some(finished) = self.flow_nodes(&[id.to_owned()], 0).await?.pop()
+                && matches!(finished.job.state, JobState::Completed | JobState::Failed)
             {
                 prediction.losses.push(Loss::FinishedJob(id.to_owned(), finished.job.state));
+                prediction.finished_job_added_at = finished.job.added_at;
             }
         }
         let Some(key) = &prediction.add.key else { return Ok(()) };
@@ -152,7 +178,9 @@ impl Guarded {
         {
             found.state = detail.job.state;
             let links = self.job_links(&[detail.job], &[JobAction::Change(JobChange::Remove)]).await?;
-            found.is_awaited = links.iter().any(|links| links.is_awaited);
+            found.is_awaited = links
+                .iter()
+                .any(|links| links.is_awaited || links.consequences.contains(&Consequence::LeavesParentWaiting));
         }
         Ok(found)
     }

@@ -1,6 +1,7 @@
 //! What an Onceover broker has recorded about a job. The record is part of the job's add in the add log, so it outlives the job.
 
 use crate::{Content, Job, JobDetail, JobState, QueueName};
+use onceover_engine::model::job_spec::{Payload, payload_as_hex};
 use serde::{Deserialize, Serialize};
 
 /// One delivery of a job to a worker. The broker keeps the worker in another form than its label.
@@ -183,4 +184,24 @@ pub struct LogGap {
     pub from: i64,
     /// When the broker started again.
     pub to: i64,
+}
+
+/// The request of a bunqueue add, as `ListAdds` reports it. An older broker sends only `fields` and `data`.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct LoggedRequest {
+    /// The `PUSH` command without its payload.
+    pub fields: serde_json::Value,
+    /// MessagePack, with long integers as they were sent.
+    #[serde(with = "payload_as_hex")]
+    pub data: Option<Payload>,
+    pub is_truncated: bool,
+    pub is_in_flow: bool,
+    /// See [`AddTrace::batch`](crate::trace::AddTrace::batch).
+    pub batch: Option<(u32, u32)>,
+    /// The ID of the created job, unless the add is an injected duplicate.
+    pub created_id: Option<String>,
+    /// When that job was created, if it still exists. The broker knows it by its generation, which is never reused.
+    pub job_created_at: Option<i64>,
+    pub is_edited_later: bool,
 }

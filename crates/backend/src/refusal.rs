@@ -1,6 +1,6 @@
 //! The rules for which actions a job allows. They are the same for every backend and every front end.
 
-use crate::{Capabilities, Capability, Consequence, Dedup, Job, JobChange, JobState, Outcome};
+use crate::{Capabilities, Capability, Consequence, Job, JobChange, JobState, Outcome};
 
 pub const FAILED_NOT_EDITABLE: &str =
     "bunqueue cannot edit a failed job. Pause the queue, retry the job, edit its payload, and resume the queue.";
@@ -36,11 +36,7 @@ pub struct JobLinks {
     pub is_next_run: bool,
     /// The job belongs to a group whose order and limits the backend cannot maintain.
     pub is_in_group: bool,
-    /// The job was added with a custom ID. Like `dedup`, it is reliable only if a replay is the only action requested.
-    pub has_custom_id: bool,
-    /// The deduplication options that a replay sends.
-    pub dedup: Dedup,
-    /// The delay that a replay sends.
+    /// The delay of the job's add. It is reliable only if a replay is the only action requested.
     pub delay_ms: u64,
     /// What a removal or a retry would do to other work.
     pub consequences: Vec<Consequence>,
@@ -61,8 +57,6 @@ impl JobLinks {
             is_scheduled: false,
             is_next_run: false,
             is_in_group: false,
-            has_custom_id: false,
-            dedup: Dedup::default(),
             delay_ms: 0,
             consequences: Vec::new(),
             failed_children: Vec::new(),
@@ -105,15 +99,17 @@ pub enum Refusal {
     #[error("The job belongs to a BullMQ Pro group. Use BullMQ Pro to change it.")]
     InGroup,
     #[error(
-        "The job belongs to a flow, so it cannot be replayed on its own. Use Replay flow on the local broker, or add the flow again."
+        "The job belongs to a flow, so it cannot be replayed on its own. Edit and retry a failed job, use Replay flow on an Onceover broker, or add the flow again."
     )]
     InFlow,
     #[error(
         "The job belongs to a schedule, which adds the next job automatically. To add one now, use Run now on the Schedules screen."
     )]
     Scheduled,
-    #[error("The server did not record this add's name and options, so it cannot be replayed.")]
+    #[error("This add cannot be replayed, because it was invalid or only part of it was kept.")]
     NotRecorded,
+    #[error("The payload of this add is not available.")]
+    NoPayload,
     /// The change has this consequence, and the user did not select the job individually.
     #[error("{0} To change the job anyway, select it by itself or pass its ID.")]
     NotNamed(Consequence),

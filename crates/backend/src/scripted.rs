@@ -1,8 +1,6 @@
 //! Interprets the adds of BullMQ and Bull, which the local broker records and a Redis backend reads.
 
-use crate::{
-    Add, Backend, Content, Decision, Dedup, JobLinks, JobState, Key, KeyKind, Owner, Result, Verdict, format_bytes,
-};
+use crate::{Add, Backend, Content, Decision, Dedup, JobState, Key, KeyKind, Owner, Result, Verdict, format_bytes};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,12 +49,22 @@ pub fn is_uuid(id: &str) -> bool {
     id.split('-').map(str::len).eq([8, 4, 4, 4, 12])
 }
 
+/// Reads a numeric option. The libraries validate few options, and their scripts convert a string such as `"60000"`.
+pub fn loose_number(option: &Value) -> Option<f64> {
+    option.as_f64().or_else(|| option.as_str()?.trim().parse().ok()).filter(|number: &f64| number.is_finite())
+}
+
+/// Reads a flag as BullMQ's scripts do. In Lua, even 0 is true.
+pub fn loose_flag(option: &Value) -> bool {
+    !matches!(option, Value::Null | Value::Bool(false))
+}
+
 /// Returns the deduplication options among a job's options.
 pub fn parse_dedup(options: &Value) -> Option<Dedup> {
     // `debounce` is Bull's name for them.
     let dedup = options.get("de").or_else(|| options.get("debounce"))?;
-    let flag = |name: &str| dedup[name] == true;
-    let ttl_ms = dedup["ttl"].as_f64().filter(|ttl| *ttl > 0.0).map(|ttl| ttl as u64);
+    let flag = |name: &str| loose_flag(&dedup[name]);
+    let ttl_ms = loose_number(&dedup["ttl"]).filter(|ttl| *ttl > 0.0).map(|ttl| ttl as u64);
     Some(Dedup {
         ttl_ms,
         extend: flag("extend"),
@@ -65,26 +73,6 @@ pub fn parse_dedup(options: &Value) -> Option<Dedup> {
         reschedule: false,
         is_inferred: false,
     })
-}
-
-/// Returns the links that follow from a job's options alone.
-pub fn option_links(options: &Value) -> JobLinks {
-    let dedup = Dedup { reschedule: options["de"]["reschedule"] == true, ..parse_dedup(options).unwrap_or_default() };
-    JobLinks {
-        has_custom_id: !options["jobId"].is_null(),
-        delay_ms: options["delay"].as_f64().unwrap_or(0.0) as u64,
-        dedup,
-        is_locked: false,
-        is_in_flow: false,
-        is_awaited: false,
-        owns_children: false,
-        is_scheduled: false,
-        is_next_run: false,
-        is_in_group: false,
-        consequences: Vec::new(),
-        failed_children: Vec::new(),
-        unsupported: Vec::new(),
-    }
 }
 
 /// Returns the schedule that a job ID belongs to.
@@ -110,15 +98,12 @@ pub fn client_label(client: String, connection_name: Option<&str>) -> String {
 }
 
 /// Derives the remaining fields of a recorded add. `error` is what the script returned instead of a job ID.
-pub fn complete(add: Add, name: Option<Content>, has_children: bool, error: Option<&str>) -> Add {
+pub fn complete(mut add: Add, name: Option<Content>, has_children: bool, error: Option<&str>) -> Add {
     let schedule = add.job.as_deref().and_then(schedule);
     let options = add.options.as_ref().and_then(|options| options.text()?.parse().ok()).filter(Value::is_object);
-    let links = options.as_ref().filter(|_| name.as_ref().is_some_and(Content::is_loaded)).map(|options| JobLinks {
-        is_in_flow: has_children || !options["parent"].is_null(),
-        is_scheduled: schedule.is_some() || !options["repeat"].is_null(),
-        is_in_group: !options["group"].is_null(),
-        ..option_links(options)
-    });
+    let has_request = options.is_some() && name.as_ref().is_some_and(Content::is_loaded);
+    // An older broker does not report this.
+    add.trace.is_in_flow |= has_children;
     Add {
         explanation: match add.decision {
             Decision::Unknown => Some("Unknown: the script's writes match none of the known decisions.".to_owned()),
@@ -127,14 +112,14 @@ pub fn complete(add: Add, name: Option<Content>, has_children: bool, error: Opti
         requested_id: options.and_then(|options| requested_id(&options["jobId"])),
         is_payload_discarded: add.existing_data.is_some(),
         name: name.map(label),
-        links: links.map(Box::new),
+        has_request,
         schedule,
         ..add
     }
 }
 
 /// Some versions accept a number.
-fn requested_id(option: &Value) -> Option<String> {
+pub fn requested_id(option: &Value) -> Option<String> {
     match option {
         Value::String(id) => Some(id.clone()),
         Value::Number(id) => Some(id.to_string()),

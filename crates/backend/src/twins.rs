@@ -9,10 +9,23 @@ use crate::{
     Result, System, format_bytes,
 };
 use std::collections::{BTreeSet, HashMap, HashSet};
+use std::time::Duration;
 
 const RETRY: JobAction = JobAction::Change(JobChange::Retry);
 /// Up to this many keys of a queue are read one by one. For more, a backend lists the queue's keys.
 const SINGLE_READS_MAX: usize = 100;
+/// The limits for a new add, whose form repeats the search while the user types the key.
+const QUICK_SEARCH_JOBS: usize = 500;
+const QUICK_SEARCH_BYTES: usize = 2 * 1024 * 1024;
+/// The result of a search that exceeded those limits is reused for this long, because an open form refreshes its prediction.
+const CACHED_TWIN_MAX_AGE: Duration = Duration::from_secs(60);
+
+pub(crate) struct CachedTwin {
+    /// The arguments of [`Guarded::find_twin`].
+    query: (QueueName, String, bool),
+    twin: Option<Consequence>,
+    read_at: Instant,
+}
 
 /// A job that has a key, and waits for a failed descendant.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,6 +52,7 @@ pub struct TwinSearch {
     jobs: usize,
     bytes: usize,
     started: Option<Instant>,
+    is_quick: bool,
 }
 
 impl TwinSearch {
@@ -90,11 +104,15 @@ impl TwinSearch {
 
     /// Works like [`TwinSearch::may_read`], for a request that lists more jobs.
     pub fn may_list(&mut self) -> bool {
-        if self.jobs > TWIN_SEARCH_JOBS {
+        if self.jobs > TWIN_SEARCH_JOBS || (self.is_quick && self.is_expensive()) {
             self.mark_incomplete("The queue has too many unfinished jobs to search them all.");
             return false;
         }
         self.may_read()
+    }
+
+    fn is_expensive(&self) -> bool {
+        self.jobs > QUICK_SEARCH_JOBS || self.bytes > QUICK_SEARCH_BYTES
     }
 
     /// Describes the twin of the job `id`, which has this key.
@@ -181,10 +199,21 @@ impl Guarded {
     }
 
     /// Searches for an unfinished job that has a free key, beside which a new job with that key would run.
-    pub(crate) async fn find_twin(&self, queue: &QueueName, key: &str) -> Result<Option<Consequence>> {
-        let mut search = TwinSearch { missing: HashSet::from([key.to_owned()]), ..TwinSearch::default() };
+    pub async fn find_twin(&self, queue: &QueueName, key: &str, is_quick: bool) -> Result<Option<Consequence>> {
+        let query = (queue.clone(), key.to_owned(), is_quick);
+        if let Some(last) = &*self.last_twin.lock()
+            && last.query == query
+            && last.read_at.elapsed() < CACHED_TWIN_MAX_AGE
+        {
+            return Ok(last.twin.clone());
+        }
+        let mut search = TwinSearch { missing: HashSet::from([key.to_owned()]), is_quick, ..TwinSearch::default() };
         self.search_queue(queue, &mut search).await?;
-        Ok(search.consequence(key, ""))
+        let twin = search.consequence(key, "");
+        if search.is_expensive() {
+            *self.last_twin.lock() = Some(CachedTwin { query, twin: twin.clone(), read_at: Instant::now() });
+        }
+        Ok(twin)
     }
 
     async fn search_queue(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<()> {

@@ -1,8 +1,9 @@
 //! The changes that a backend can make.
 
 use crate::{
-    Add, AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Job, JobChange, JobCopy, Key, ListedJob,
-    NewJob, Outcome, Purge, QueueName, ReplayEdits, Result, SetKeyTtl, Target, async_trait,
+    AddEdits, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Job, JobChange, Key,
+    ListedJob, LogSelection, OriginalAdd, Outcome, PreparedAdd, Purge, QueueName, Result, SetKeyTtl, Target,
+    async_trait,
 };
 use std::sync::Arc;
 
@@ -37,29 +38,28 @@ pub trait Writer: Backend {
         self.change_jobs(&jobs, change).await
     }
 
-    /// Sends a job's add again, with these edits. The add is deduplicated like any other. The
-    /// caller has checked [`JobAction::refusal`](crate::JobAction::refusal).
-    async fn replay(&self, _job: &Job, _edits: &ReplayEdits) -> Result<AddResult> {
+    /// Reads a page of a broker's add log, oldest first. Leaves out the adds whose name and options were not kept. Changes nothing.
+    async fn logged_requests(&self, _selection: LogSelection<'_>) -> Result<Vec<OriginalAdd>> {
+        Ok(Vec::new())
+    }
+
+    /// Reconstructs an add from what its job stores. Changes nothing.
+    async fn rebuild_add(&self, _job: &Job, _with_data: bool) -> Result<OriginalAdd> {
         Err(self.capabilities().unsupported(Capability::Replay))
     }
 
-    /// Works like [`Writer::replay`], for an add that has [`Add::links`].
-    async fn replay_add(&self, _add: &Add, _edits: &ReplayEdits) -> Result<AddResult> {
-        Err(self.capabilities().unsupported(Capability::Replay))
+    /// Applies edits to a request, and fails for everything that [`Writer::add`] is known to reject. Changes nothing.
+    async fn prepare_add(&self, _base: &AddRequest, _edits: &AddEdits) -> Result<PreparedAdd> {
+        Err(self.capabilities().unsupported(Capability::Add))
     }
 
-    /// Reads [`JobCopy::fields`] and [`JobCopy::data`]. Changes nothing.
-    async fn stored_add(&self, _job: &Job) -> Result<(serde_json::Value, Option<Vec<u8>>)> {
-        Err(self.capabilities().unsupported(Capability::Replay))
+    /// Sends a request that has just been prepared, and creates the queue if necessary.
+    async fn add(&self, _request: &AddRequest) -> Result<AddResult> {
+        Err(self.capabilities().unsupported(Capability::Add))
     }
 
-    /// Works like [`Writer::replay`], without reading the job.
-    async fn replay_copy(&self, _copy: &JobCopy, _edits: &ReplayEdits) -> Result<AddResult> {
-        Err(self.capabilities().unsupported(Capability::Replay))
-    }
-
-    /// Sends the recorded adds of a flow again, parents first, and generates its generated IDs again. Returns each add's result.
-    async fn replay_flow(&self, _adds: &[Add]) -> Result<Vec<AddResult>> {
+    /// Sends the logged adds of a flow in one step, with new IDs in place of the generated ones. A dry run only checks them.
+    async fn add_flow(&self, _adds: &[OriginalAdd], _is_dry_run: bool) -> Result<Vec<AddResult>> {
         Err(self.capabilities().unsupported(Capability::Replay))
     }
 
@@ -68,8 +68,8 @@ pub trait Writer: Backend {
         Err(self.capabilities().unsupported(Capability::RemoveFlow))
     }
 
-    /// Returns the add that runs a schedule once, out of turn, for [`Writer::replay_add`]. Changes nothing.
-    async fn schedule_template(&self, _queue: &QueueName, _id: &str) -> Result<Add> {
+    /// Returns the add that runs a schedule once, out of turn. Changes nothing.
+    async fn schedule_template(&self, _queue: &QueueName, _id: &str) -> Result<OriginalAdd> {
         Err(self.capabilities().unsupported(Capability::RunSchedule))
     }
 
@@ -77,11 +77,6 @@ pub trait Writer: Backend {
     /// checked [`JobAction::refusal`](crate::JobAction::refusal).
     async fn edit_data(&self, _job: &Job, _data: &str) -> Result<Outcome> {
         Err(self.capabilities().unsupported(Capability::EditData))
-    }
-
-    /// Adds a job, and creates the queue if necessary. The caller has checked that the payload is JSON.
-    async fn add(&self, _queue: &QueueName, _job: &NewJob) -> Result<AddResult> {
-        Err(self.capabilities().unsupported(Capability::Add))
     }
 
     /// Pauses or resumes a queue. Active jobs continue, and adds are still accepted.

@@ -1,7 +1,7 @@
 //! Adds a job, leaving Redis in the same state as BullMQ's `add`.
 
 use crate::connection::Connection;
-use crate::flavor::{self, Flavor};
+use crate::flavor::{self, Detection, Flavor};
 use crate::keyspace::{DEFAULT_PREFIX, Keyspace};
 use crate::libraries::{self, Version};
 use crate::links::CHILD_KEYS;
@@ -9,13 +9,17 @@ use crate::script::{self, source};
 use crate::servers::Servers;
 use crate::value::{list, text};
 use crate::{bull, mistyped, queues};
+use onceover_backend::scripted::{loose_flag, loose_number, requested_id};
 use onceover_backend::trace::Feature;
-use onceover_backend::{AddResult, AddTarget, Decision, Error, ErrorKind, NewJob, QueueName, System};
+use onceover_backend::{
+    AddEdits, AddRequest, AddResult, AddTarget, Decision, Error, ErrorKind, NewJob, QueueName, System,
+    apply_option_edits,
+};
 use redis::{Pipeline, cmd};
 use serde_json::{Value as Json, json};
 
 /// BullMQ requires a name, so an add without one gets the name that Onceover and bunqueue would give it.
-pub const DEFAULT_NAME: &str = "default";
+const DEFAULT_NAME: &str = "default";
 /// Maximum attempts per add. An attempt fails if the key's owner changed since it was read.
 const ATTEMPTS_MAX: usize = 10;
 const PRIORITY_MAX: i32 = (1 << 21) - 1;
@@ -30,6 +34,17 @@ pub struct StoredJob<'a> {
     pub key: &'a str,
 }
 
+impl<'a> From<&'a AddRequest> for StoredJob<'a> {
+    fn from(AddRequest { job, options, .. }: &'a AddRequest) -> StoredJob<'a> {
+        StoredJob {
+            name: &job.name,
+            data: &job.data,
+            options: options.as_deref().unwrap_or("{}"),
+            key: job.key.as_deref().unwrap_or_default(),
+        }
+    }
+}
+
 /// Returns the queue with this name, or the one that BullMQ would create for it.
 pub async fn target(servers: &Servers, queue: &str) -> Result<AddTarget, Error> {
     if let Some((_, keyspace)) = queues::find(servers, queue).await? {
@@ -42,32 +57,69 @@ pub async fn target(servers: &Servers, queue: &str) -> Result<AddTarget, Error> 
     Ok(AddTarget { queue: QueueName { prefix: Some(prefix.to_owned()), name: name.to_owned() }, exists: false })
 }
 
-pub async fn add(servers: &Servers, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
-    let (conn, keyspace, flavor) = check(servers, queue, job).await?;
-    if flavor == Flavor::Bull {
-        return bull::add(&conn, &keyspace, job).await;
-    }
-    let name = if job.name.is_empty() { DEFAULT_NAME } else { &job.name };
-    let key = job.key.as_deref().unwrap_or_default();
-    send(&conn, &keyspace, &StoredJob { name, data: &job.data, options: &options(job), key }).await
-}
-
-/// Fails if the queue's library would reject the job or ignore one of its options.
-pub async fn check(
-    servers: &Servers,
-    queue: &QueueName,
-    job: &NewJob,
-) -> Result<(Connection, Keyspace, Flavor), Error> {
-    let keyspace = Keyspace::from(queue);
-    let conn = servers.for_queue(&keyspace).await?;
-    let flavor = flavor::for_add(&conn, &keyspace).await?;
-    if let Some((field, problem)) = invalid_option(flavor, job) {
+/// Applies the edits. Fails if the queue's library would reject the job or ignore an edited option.
+pub async fn prepare(servers: &Servers, base: &AddRequest, edits: &AddEdits) -> Result<AddRequest, Error> {
+    let (conn, keyspace, flavor) = locate(servers, base).await?;
+    if let Some((field, problem)) = edits.job.as_ref().and_then(|job| invalid_option(flavor, job)) {
         return Err(Error::invalid(field, problem));
     }
-    if flavor == Flavor::BullMq {
-        let version = check_queue(&conn, &keyspace, job.priority > Some(0)).await?;
-        check_features(version, job)?;
+    let request = edited(flavor, base, edits);
+    let job = StoredJob::from(&request);
+    if flavor == Flavor::Bull {
+        bull::check_add(&conn, &keyspace, &job).await?;
+    } else {
+        let options: Json = job.options.parse().unwrap_or_default();
+        if options["debounce"].is_object() && bull::is_bull_options(job.options) {
+            return Err(Error::invalid("queue", "Bull's `debounce` option cannot be sent to a BullMQ queue."));
+        }
+        let version = check_queue(&conn, &keyspace, request.job.priority > Some(0)).await?;
+        if let Some(edited) = &edits.job {
+            check_features(version, edited)?;
+        }
+        if let Some(limit) =
+            loose_number(&options["sizeLimit"]).filter(|limit| (1.0..job.data.len() as f64).contains(limit))
+        {
+            return Err(Error::invalid(
+                "data",
+                format!("The payload is larger than the job's sizeLimit of {limit} bytes."),
+            ));
+        }
     }
+    let bytes = job.name.len() + job.data.len() + job.options.len() + job.key.len();
+    conn.current_headroom().await?.check_write("the job", bytes as u64)?;
+    Ok(request)
+}
+
+fn edited(flavor: Flavor, base: &AddRequest, edits: &AddEdits) -> AddRequest {
+    let mut request = base.clone();
+    if let Some(job) = &edits.job {
+        let mut stored: Json = base.options.as_deref().and_then(|options| options.parse().ok()).unwrap_or_default();
+        apply_option_edits(&mut stored, &options(flavor, &base.job), &options(flavor, job));
+        request.options = Some(stored.to_string());
+        request.job = NewJob { data: request.job.data, ..job.clone() };
+        if job.name.is_empty() {
+            request.job.name = if flavor == Flavor::Bull { bull::DEFAULT_NAME } else { DEFAULT_NAME }.to_owned();
+        }
+    }
+    if let Some(data) = &edits.data {
+        request.job.data.clone_from(data);
+    }
+    request
+}
+
+/// Finds the server and the library of a request's queue.
+async fn locate(servers: &Servers, request: &AddRequest) -> Result<(Connection, Keyspace, Flavor), Error> {
+    let keyspace = Keyspace::from(&request.queue);
+    let conn = servers.for_queue(&keyspace).await?;
+    let flavor = match &request.options {
+        None => flavor::for_add(&conn, &keyspace).await?,
+        Some(options) => {
+            // If the queue does not exist, only the options show the library.
+            let is_bull = bull::is_bull_options(options) && options.parse::<Json>().unwrap_or_default()["de"].is_null();
+            let detected = flavor::detect(&conn, &[keyspace.base()]).await?.pop().and_then(Detection::flavor);
+            detected.unwrap_or(if is_bull { Flavor::Bull } else { Flavor::BullMq })
+        }
+    };
     Ok((conn, keyspace, flavor))
 }
 
@@ -103,32 +155,27 @@ async fn check_queue(conn: &Connection, keyspace: &Keyspace, has_priority: bool)
     Ok(version)
 }
 
-/// Returns the options that BullMQ stores for this add.
-fn options(job: &NewJob) -> String {
-    let mut options = common_options(job, 0);
-    options["delay"] = json!(job.delay_ms);
-    options["de"] = dedup_options(job);
-    without_nulls(options).to_string()
-}
-
-/// Returns BullMQ's `deduplication` or Bull's `debounce`, which is null without a key.
-pub fn dedup_options(job: &NewJob) -> Json {
-    let Some(key) = &job.key else { return Json::Null };
-    without_nulls(json!({
-        "id": key, "ttl": job.ttl_ms, "extend": job.extend.then_some(true), "replace": job.replace.then_some(true),
-        "keepLastIfActive": job.keep_last.then_some(true), "reschedule": job.reschedule.then_some(true),
-    }))
-}
-
-/// Returns the options that BullMQ and Bull store in the same way.
-pub fn common_options(job: &NewJob, default_attempts: u32) -> Json {
+/// Returns the options that the library stores for this add.
+fn options(flavor: Flavor, job: &NewJob) -> Json {
     let backoff =
         job.backoff.map(|backoff| json!({ "type": backoff.kind.unwrap_or("fixed"), "delay": backoff.delay_ms }));
-    without_nulls(json!({
-        "attempts": job.attempts.unwrap_or(default_attempts), "jobId": job.id, "priority": job.priority, "backoff": backoff,
-        "lifo": job.lifo.then_some(true), "removeOnComplete": job.remove_on_complete.then_some(true),
-        "removeOnFail": job.remove_on_fail.then_some(true),
-    }))
+    let mut options = json!({
+        "attempts": job.attempts.unwrap_or(u32::from(flavor == Flavor::Bull)), "jobId": job.id, "delay": job.delay_ms,
+        "priority": job.priority, "backoff": backoff, "lifo": job.lifo.then_some(true),
+        "removeOnComplete": job.remove_on_complete.then_some(true), "removeOnFail": job.remove_on_fail.then_some(true),
+    });
+    if let Some(key) = &job.key {
+        options[if flavor == Flavor::Bull { "debounce" } else { "de" }] = json!({
+            "id": key, "ttl": job.ttl_ms, "extend": job.extend.then_some(true), "replace": job.replace.then_some(true),
+            "keepLastIfActive": job.keep_last.then_some(true), "reschedule": job.reschedule.then_some(true),
+        });
+    }
+    // Bull stores these with every job. The timestamp is set when the add is sent.
+    if flavor == Flavor::Bull {
+        options["delay"] = job.delay_ms.unwrap_or(0).into();
+        options["timestamp"] = 0.into();
+    }
+    without_nulls(options)
 }
 
 /// Removes the null fields of an object, at any depth.
@@ -164,19 +211,18 @@ fn invalid_option(flavor: Flavor, job: &NewJob) -> Option<(&'static str, String)
 }
 
 /// Runs `scripts/add.lua`.
-pub async fn send(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>) -> Result<AddResult, Error> {
-    let options: Json = serde_json::from_str(job.options).unwrap_or_default();
-    let version = check_queue(conn, keyspace, options["priority"].as_f64() > Some(0.0)).await?;
-    if let Some(limit) = options["sizeLimit"].as_u64().filter(|limit| (1..job.data.len() as u64).contains(limit)) {
-        let message = format!("The payload is larger than the job's sizeLimit of {limit} bytes.");
-        return Err(Error::invalid("data", message));
+pub async fn send(servers: &Servers, request: &AddRequest) -> Result<AddResult, Error> {
+    let (conn, keyspace, flavor) = &locate(servers, request).await?;
+    let job = &StoredJob::from(request);
+    if *flavor == Flavor::Bull {
+        return bull::add(conn, keyspace, job).await;
     }
-    let bytes = job.name.len() + job.data.len() + job.options.len() + job.key.len();
-    conn.current_headroom().await?.check_write("the job", bytes as u64)?;
+    let options: Json = serde_json::from_str(job.options).unwrap_or_default();
+    let version = Version::read(conn, keyspace).await?;
     for _ in 0..ATTEMPTS_MAX {
         let owner = if job.key.is_empty() { String::new() } else { read_owner(conn, keyspace, job.key).await? };
-        let timestamp = match options["timestamp"].as_i64().filter(|timestamp| *timestamp != 0) {
-            Some(timestamp) => timestamp,
+        let timestamp = match loose_number(&options["timestamp"]).filter(|timestamp| *timestamp != 0.0) {
+            Some(timestamp) => timestamp as i64,
             None => crate::now(conn).await?,
         };
         let args = script_args(keyspace, job, &options, &owner, timestamp, version);
@@ -185,7 +231,7 @@ pub async fn send(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>) -
         if let [Some(decision), Some(job)] = &list(&response).iter().map(text).collect::<Vec<_>>()[..]
             && decision != "again"
         {
-            return Ok(AddResult { decision: Decision::parse(decision), job: job.clone() });
+            return Ok(AddResult::new(Decision::parse(decision), job.clone()));
         }
     }
     Err(Error::new(ErrorKind::Other, "The job was not added because the key's owner kept changing. Try again."))
@@ -233,23 +279,23 @@ fn script_args<'a>(
     version: Version,
 ) -> [std::borrow::Cow<'a, str>; 18] {
     let dedup = &options["de"];
-    let integer = |value: &Json| value.as_f64().unwrap_or(0.0).max(0.0).trunc().to_string().into();
+    let integer = |value: &Json| loose_number(value).unwrap_or(0.0).max(0.0).trunc().to_string().into();
     let flag = |value: bool| if value { "1" } else { "0" }.into();
     [
-        options["jobId"].as_str().unwrap_or_default().into(),
+        requested_id(&options["jobId"]).unwrap_or_default().into(),
         job.name.into(),
         job.data.into(),
         job.options.into(),
         timestamp.to_string().into(),
-        integer(&options["delay"]),
+        loose_number(&options["delay"]).unwrap_or(0.0).to_string().into(),
         integer(&options["priority"]),
-        if options["lifo"] == true { "RPUSH" } else { "LPUSH" }.into(),
+        if loose_flag(&options["lifo"]) { "RPUSH" } else { "LPUSH" }.into(),
         job.key.into(),
         integer(&dedup["ttl"]),
-        flag(dedup["extend"] == true),
-        flag(dedup["replace"] == true),
-        flag(dedup["keepLastIfActive"] == true),
-        flag(dedup["reschedule"] == true && version.has_reschedule()),
+        flag(loose_flag(&dedup["extend"])),
+        flag(loose_flag(&dedup["replace"])),
+        flag(loose_flag(&dedup["keepLastIfActive"])),
+        flag(loose_flag(&dedup["reschedule"]) && version.has_reschedule()),
         owner.into(),
         flag(version.frees_orphaned_keys()),
         flag(version.is_before_v6()),

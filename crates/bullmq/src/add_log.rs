@@ -10,7 +10,8 @@ use crate::{BullMq, queues};
 use onceover_backend::record::LogGap;
 use onceover_backend::scripted;
 use onceover_backend::{
-    Add, AddsMode, Content, Decision, Error, ErrorKind, JobState, KeyKind, Omission, Page, Pages, async_trait,
+    Add, AddsMode, Content, Decision, Error, ErrorKind, JobState, KeyKind, LogSelection, Omission, Page, Pages,
+    async_trait,
 };
 use redis::{Pipeline, Value, cmd};
 use std::collections::BTreeSet;
@@ -127,6 +128,28 @@ pub async fn load(servers: &Servers, add: &Add) -> Result<Option<Add>, Error> {
         .filter(|found| found.id == add.id && Keyspace::from(&found.queue).base() == Keyspace::from(&add.queue).base()))
 }
 
+/// Reads a page of the selected adds, oldest first.
+pub async fn select(servers: &Servers, selection: LogSelection<'_>) -> Result<Vec<Add>, Error> {
+    let conn = servers.any().await?;
+    match selection {
+        LogSelection::Range(first, last) => {
+            let mut adds =
+                fetch(&conn, None, "AFTER", first.cast_signed() - 1, (last - first + 1) as usize).await?.adds;
+            adds.retain(|add| add.seq() <= Some(last));
+            Ok(adds)
+        }
+        LogSelection::CreatorOf(job) => {
+            let mut command = Pipeline::new();
+            command.cmd("ONCEOVER").arg(&["ADDS", "AFTER", "0", "1", Keyspace::from(&job.queue).base(), &job.id]);
+            match read_page(&conn, command.arg(job.added_at.unwrap_or(0))).await {
+                // An older broker cannot confirm which add created a job.
+                Err(error) if error.message.contains("wrong number of arguments") => Ok(Vec::new()),
+                response => Ok(response?.adds),
+            }
+        }
+    }
+}
+
 /// Returns no gaps for an older broker, which does not report them.
 async fn fetch_gaps(conn: &Connection) -> Result<Vec<LogGap>, Error> {
     let response = conn.query_one(cmd("ONCEOVER").arg("ADDS").arg("BEFORE").arg(0).arg(0)).await?;
@@ -142,8 +165,12 @@ async fn fetch(
 ) -> Result<Response, Error> {
     let mut command = Pipeline::new();
     command.cmd("ONCEOVER").arg("ADDS").arg(direction).arg(start).arg(count).arg(queue.map(Keyspace::base));
+    read_page(conn, &command).await
+}
+
+async fn read_page(conn: &Connection, command: &Pipeline) -> Result<Response, Error> {
     let invalid = || Error::new(ErrorKind::Other, "The server's add log has an unknown format.");
-    let responses = conn.query(&command).await?;
+    let responses = conn.query(command).await?;
     let Some([dropped, newest, records]) = responses.first().map(list) else { return Err(invalid()) };
     let records: Vec<Record> = list(records).iter().map(|record| Record(list(record))).collect();
     // Only a detected queue knows whether a colon is part of its name.

@@ -107,10 +107,11 @@ use onceover_backend::other_libraries::Libraries;
 use onceover_backend::record::JobEnd;
 use onceover_backend::runs::RunHistory;
 use onceover_backend::{
-    Add, AddResult, AddTarget, AddsMode, Backend, BoxFuture, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
-    Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobCopy, JobDetail, JobField, JobIdScope, JobLinks,
-    JobsQuery, Key, KeyKind, LOCAL_ONLY, ListedJob, MinuteCount, NewJob, Outcome, Pages, Purge, Queue, QueueName,
-    QueuePolicy, QueueUpdate, ReplayEdits, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
+    Add, AddEdits, AddRequest, AddResult, AddTarget, AddsMode, Backend, BoxFuture, Capabilities, Capability,
+    CleanBatch, Cleaned, Cleanup, Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField,
+    JobIdScope, JobLinks, JobsQuery, Key, KeyKind, LOCAL_ONLY, ListedJob, LogSelection, MinuteCount, OriginalAdd,
+    Outcome, Pages, PreparedAdd, Purge, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, TwinSearch,
+    WaitingParent, Writer, async_trait,
 };
 use parking_lot::Mutex;
 use redis::cmd;
@@ -342,10 +343,6 @@ impl Backend for BullMq {
         twins::find(&self.servers.for_queue(&keyspace).await?, &keyspace, search).await
     }
 
-    async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<(), Error> {
-        add::check(&self.servers, queue, job).await.map(drop)
-    }
-
     async fn add_target(&self, queue: &str) -> Result<AddTarget, Error> {
         add::target(&self.servers, queue).await
     }
@@ -385,41 +382,36 @@ impl Writer for BullMq {
         change::change(&self.servers, jobs, change).await
     }
 
-    async fn replay(&self, job: &Job, edits: &ReplayEdits) -> Result<AddResult, Error> {
-        let fields = replay::stored_fields(&self.servers, job, edits.data.is_none()).await?;
-        replay::send_fields(&self.servers, job, &fields, edits).await
+    async fn logged_requests(&self, selection: LogSelection<'_>) -> Result<Vec<OriginalAdd>, Error> {
+        replay::logged(&self.servers, selection).await
     }
 
-    async fn replay_add(&self, add: &Add, edits: &ReplayEdits) -> Result<AddResult, Error> {
-        replay::replay_add(&self.servers, add, edits).await
+    async fn rebuild_add(&self, job: &Job, with_data: bool) -> Result<OriginalAdd, Error> {
+        replay::rebuild(&self.servers, job, with_data).await
     }
 
-    async fn stored_add(&self, job: &Job) -> Result<(serde_json::Value, Option<Vec<u8>>), Error> {
-        Ok((replay::stored_fields(&self.servers, job, true).await?, None))
+    async fn prepare_add(&self, base: &AddRequest, edits: &AddEdits) -> Result<PreparedAdd, Error> {
+        add::prepare(&self.servers, base, edits).await.map(PreparedAdd::from)
     }
 
-    async fn replay_copy(&self, copy: &JobCopy, edits: &ReplayEdits) -> Result<AddResult, Error> {
-        replay::send_fields(&self.servers, &copy.job, &copy.fields, edits).await
+    async fn add(&self, request: &AddRequest) -> Result<AddResult, Error> {
+        add::send(&self.servers, request).await
     }
 
-    async fn replay_flow(&self, adds: &[Add]) -> Result<Vec<AddResult>, Error> {
-        flow_replay::send(&self.servers, adds).await
+    async fn add_flow(&self, adds: &[OriginalAdd], is_dry_run: bool) -> Result<Vec<AddResult>, Error> {
+        flow_replay::send(&self.servers, adds, is_dry_run).await
     }
 
     async fn remove_flow(&self, jobs: &[Job]) -> Result<Outcome, Error> {
         flow_removal::remove(&self.servers, jobs).await
     }
 
-    async fn schedule_template(&self, queue: &QueueName, id: &str) -> Result<Add, Error> {
+    async fn schedule_template(&self, queue: &QueueName, id: &str) -> Result<OriginalAdd, Error> {
         schedule_template::read(&self.servers, queue, id).await
     }
 
     async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
         change::edit_data(&self.servers, job, data).await
-    }
-
-    async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
-        add::add(&self.servers, queue, job).await
     }
 
     async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<(), Error> {

@@ -11,8 +11,8 @@ use crate::owners::BATCH_SIZE;
 use crate::parents::{self, Parent, is_unfinished};
 use crate::servers::Servers;
 use crate::value::{list, number, text};
-use onceover_backend::scripted::option_links;
-use onceover_backend::{Consequence, Dedup, Error, Job, JobAction, JobChange, JobLinks, JobState};
+use onceover_backend::scripted::loose_number;
+use onceover_backend::{Consequence, Error, Job, JobAction, JobChange, JobLinks, JobState};
 use redis::{Pipeline, Value, cmd};
 
 /// The suffixes of the Redis keys in which a parent lists its children.
@@ -94,8 +94,6 @@ async fn read_batch(
             // The reads that follow supply these.
             is_awaited: false,
             is_next_run: false,
-            has_custom_id: false,
-            dedup: Dedup::default(),
             delay_ms: 0,
             failed_children: Vec::new(),
             unsupported: Vec::new(),
@@ -128,7 +126,7 @@ async fn read_batch(
     }
     // The options can be large, and a list of the actions that a job allows does not need them.
     if actions == [JobAction::Replay] {
-        read_add_options(conn, keyspace, jobs, &mut links).await?;
+        read_delays(conn, keyspace, jobs, &mut links).await?;
     }
     if actions == [JobAction::Change(JobChange::Promote)] {
         read_replaceable(conn, keyspace, jobs, &mut links).await?;
@@ -159,8 +157,8 @@ fn stall_consequence(job: &Job, stalls: Option<String>) -> Option<Consequence> {
         .then_some(Consequence::MayHaveSucceeded)
 }
 
-/// Reads the options that decide whether a replay is a duplicate, and what it can delete.
-async fn read_add_options(
+/// Reads the delays that the jobs were added with.
+async fn read_delays(
     conn: &Connection,
     keyspace: &Keyspace,
     jobs: &[Job],
@@ -171,8 +169,7 @@ async fn read_add_options(
     for ((links, mut record), hash) in links.iter_mut().zip(records).zip(&hashes) {
         record.load(conn, hash, "opts", "the job's options").await?;
         let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
-        let JobLinks { dedup, has_custom_id, delay_ms, .. } = option_links(&options);
-        *links = JobLinks { dedup, has_custom_id, delay_ms, ..links.clone() };
+        links.delay_ms = loose_number(&options["delay"]).unwrap_or(0.0) as u64;
     }
     Ok(())
 }

@@ -1,113 +1,105 @@
-//! Replays an add with the name, payload and options that its job stores, or that the add log recorded.
+//! Reads the original add of a replay from the add log, or from the name, payload and options that its job stores.
 
-use crate::add::{self, StoredJob};
-use crate::bull;
-use crate::connection::Connection;
 use crate::fields::{self, Selection};
-use crate::flavor::{self, Detection, Flavor};
 use crate::keyspace::Keyspace;
 use crate::servers::Servers;
-use onceover_backend::{Add, AddResult, Content, Error, ErrorKind, Job, Refusal, ReplayEdits};
-use serde_json::{Value as Json, json};
+use crate::{add, add_log, flow_replay};
+use onceover_backend::scripted::{loose_flag, loose_number, parse_dedup, requested_id};
+use onceover_backend::{
+    Add, AddRequest, BatchMember, Caveat, Content, Error, ErrorKind, Job, LogSelection, NewJob, OriginalAdd, QueueName,
+    Refusal, RetryDelay,
+};
+use serde_json::Value as Json;
 
-/// Reads the fields of a job's hash that a replay sends.
-pub async fn stored_fields(servers: &Servers, job: &Job, with_data: bool) -> Result<Json, Error> {
+/// Interprets an add. `options` is JSON, and is sent with its exact text unless it is edited.
+pub fn original(queue: &QueueName, name: &str, key: Option<&str>, options: &str, data: Option<&str>) -> OriginalAdd {
+    let parsed: Json = options.parse().unwrap_or_default();
+    let positive = |option: &Json| loose_number(option).filter(|number| *number > 0.0);
+    let dedup = if key.is_some() { &parsed["de"] } else { &Json::Null };
+    let job = NewJob {
+        name: name.to_owned(),
+        data: data.unwrap_or_default().to_owned(),
+        id: requested_id(&parsed["jobId"]).filter(|id| !id.is_empty()),
+        delay_ms: positive(&parsed["delay"]).map(|delay| delay as u64),
+        priority: positive(&parsed["priority"]).map(|priority| priority as i32),
+        attempts: positive(&parsed["attempts"]).map(|attempts| attempts as u32),
+        backoff: RetryDelay::parse(&parsed["backoff"]),
+        lifo: loose_flag(&parsed["lifo"]),
+        remove_on_complete: parsed["removeOnComplete"] == true,
+        remove_on_fail: parsed["removeOnFail"] == true,
+        key: key.map(str::to_owned),
+        ttl_ms: key.and(parse_dedup(&parsed)).and_then(|dedup| dedup.ttl_ms),
+        extend: loose_flag(&dedup["extend"]),
+        replace: loose_flag(&dedup["replace"]),
+        keep_last: loose_flag(&dedup["keepLastIfActive"]),
+        reschedule: loose_flag(&dedup["reschedule"]),
+    };
+    // These options remain after a job has been detached from its parent or schedule, and our script does not apply them.
+    let refusals = [("group", Refusal::InGroup), ("parent", Refusal::InFlow), ("repeat", Refusal::Scheduled)];
+    OriginalAdd {
+        request: AddRequest { queue: queue.clone(), job, options: Some(options.to_owned()), ..AddRequest::default() },
+        refusal: refusals.into_iter().find(|(option, _)| !parsed[option].is_null()).map(|(_, refusal)| refusal),
+        has_payload: data.is_some(),
+        caveat: None,
+        node: None,
+    }
+}
+
+pub async fn rebuild(servers: &Servers, job: &Job, with_data: bool) -> Result<OriginalAdd, Error> {
     let keyspace = Keyspace::from(&job.queue);
     let conn = servers.for_queue(&keyspace).await?;
+    let hash = keyspace.key(&job.id);
     // `deid` is the job's deduplication key.
-    let (hash, values) = (keyspace.key(&job.id), ["name", "opts", "deid", "data"]);
-    let values = &values[..values.len() - usize::from(!with_data)];
+    let values: &[&str] = if with_data { &["name", "opts", "deid", "data"] } else { &["name", "opts", "deid"] };
     let selection = Selection { values, ..Selection::default() };
     let mut record = fields::read(&conn, std::slice::from_ref(&hash), selection).await?.pop().unwrap_or_default();
     for (field, what) in [("name", "the job's name"), ("opts", "the job's options"), ("data", "the job's payload")] {
         record.load(&conn, &hash, field, what).await?;
     }
-    Ok(values.iter().map(|field| (*field, record.text(field))).collect())
+    match ["name", "opts", "deid", "data"].map(|field| record.text(field)) {
+        [Some(name), Some(options), key, data] if data.is_some() == with_data => {
+            Ok(original(&job.queue, name, key, options, data))
+        }
+        _ => Err(Error::new(
+            ErrorKind::InvalidInput,
+            format!("Job {} no longer exists, or its payload is not UTF-8 text.", job.id),
+        )),
+    }
 }
 
-/// Adds a job again from its [`stored_fields`].
-pub async fn send_fields(servers: &Servers, job: &Job, fields: &Json, edits: &ReplayEdits) -> Result<AddResult, Error> {
-    let keyspace = Keyspace::from(&job.queue);
-    let conn = servers.for_queue(&keyspace).await?;
-    let [name, options, key, stored_data] = ["name", "opts", "deid", "data"].map(|field| fields[field].as_str());
-    let (Some(name), Some(options), Some(data)) = (name, options, edits.data.as_deref().or(stored_data)) else {
-        let message = format!("Job {} no longer exists, or its payload is not UTF-8 text.", job.id);
-        return Err(Error::new(ErrorKind::InvalidInput, message));
-    };
-    send(&conn, &keyspace, StoredJob { name, data, options, key: key.unwrap_or_default() }, edits).await
-}
-
-/// Sends a recorded add again.
-pub async fn replay_add(servers: &Servers, add: &Add, edits: &ReplayEdits) -> Result<AddResult, Error> {
-    let (data, options) =
-        (edits.data.as_deref().or_else(|| add.data.as_ref()?.text()), add.options.as_ref().and_then(Content::text));
-    let (Some(name), Some(data), Some(options)) = (add.name.as_deref(), data, options) else {
-        return Err(Error::new(ErrorKind::InvalidInput, "The add was too large to be recorded."));
-    };
-    // BullMQ's scripts drop the options that a client sends as nil.
-    let parsed: Json = serde_json::from_str(options).unwrap_or_default();
-    let stored =
-        Some(add::without_nulls(parsed.clone())).filter(|stored| *stored != parsed).map(|stored| stored.to_string());
-    let options = stored.as_deref().unwrap_or(options);
-    let (keyspace, key) = (Keyspace::from(&add.queue), add.key.as_deref().unwrap_or_default());
-    send(&servers.for_queue(&keyspace).await?, &keyspace, StoredJob { name, data, options, key }, edits).await
-}
-
-async fn send(
-    conn: &Connection,
-    keyspace: &Keyspace,
-    job: StoredJob<'_>,
-    edits: &ReplayEdits,
-) -> Result<AddResult, Error> {
-    // These options remain after a job has been detached from its parent or schedule, and the script does not apply them.
-    let mut parsed: Json = serde_json::from_str(job.options).unwrap_or_default();
-    for (option, refusal) in [("parent", Refusal::InFlow), ("repeat", Refusal::Scheduled), ("group", Refusal::InGroup)]
+pub async fn logged(servers: &Servers, selection: LogSelection<'_>) -> Result<Vec<OriginalAdd>, Error> {
+    if !servers.info.has_add_log {
+        return Ok(Vec::new());
+    }
+    let mut found: Vec<OriginalAdd> = add_log::select(servers, selection).await?.iter().filter_map(of_logged).collect();
+    if let (LogSelection::CreatorOf(job), [add]) = (selection, &mut found[..])
+        && !job.may_have_data_of(&Job { data: add.request.job.data.as_str().into(), ..Job::default() })
     {
-        if !parsed[option].is_null() {
-            return Err(refusal.into());
-        }
+        add.caveat = Some(Caveat::EditedLater);
     }
-    // If the queue is gone, only the options show which library sent the add.
-    let sender =
-        if parsed["de"].is_null() && bull::is_bull_options(job.options) { Flavor::Bull } else { Flavor::BullMq };
-    let detected = flavor::detect(conn, &[keyspace.base()]).await?.pop().and_then(Detection::flavor);
-    let flavor = detected.unwrap_or(sender);
-    let changed = edit_options(&mut parsed, flavor, edits).then(|| parsed.to_string());
-    let name = match (edits.name.as_deref(), flavor) {
-        (Some(""), Flavor::BullMq) => add::DEFAULT_NAME,
-        (Some(""), Flavor::Bull) => bull::DEFAULT_NAME,
-        (name, _) => name.unwrap_or(job.name),
-    };
-    let key = edits.options.as_ref().map_or(job.key, |edited| edited.key.as_deref().unwrap_or_default());
-    let job = StoredJob { name, data: job.data, options: changed.as_deref().unwrap_or(job.options), key };
-    match flavor {
-        Flavor::BullMq => add::send(conn, keyspace, &job).await,
-        Flavor::Bull => bull::replay(conn, keyspace, &job).await,
-    }
+    Ok(found)
 }
 
-/// Returns whether anything was changed. Unchanged options are sent with their exact text.
-fn edit_options(options: &mut Json, flavor: Flavor, edits: &ReplayEdits) -> bool {
-    let Some(fields) = options.as_object_mut() else { return false };
-    if let Some(edited) = &edits.options {
-        // Bull stores a delay with every job.
-        let (dedup_name, delay) = match flavor {
-            Flavor::BullMq => ("de", edited.delay_ms),
-            Flavor::Bull => ("debounce", edited.delay_ms.or(Some(0))),
-        };
-        for (name, value) in
-            [("jobId", json!(edited.id)), ("delay", json!(delay)), (dedup_name, add::dedup_options(edited))]
-        {
-            if value.is_null() {
-                fields.remove(name);
-            } else {
-                fields.insert(name.to_owned(), value);
-            }
-        }
-    }
-    let is_replacing = edits.replace && options["de"].is_object();
-    if is_replacing {
-        options["de"]["replace"] = true.into();
-    }
-    is_replacing || edits.options.is_some()
+fn of_logged(add: &Add) -> Option<OriginalAdd> {
+    let links = add.links.as_deref()?;
+    let sent = add.options.as_ref()?.text()?;
+    let parsed: Json = sent.parse().ok()?;
+    // BullMQ's scripts drop the options that a client sends as nil.
+    let stored = add::without_nulls(parsed.clone());
+    let options = if stored == parsed { sent.to_owned() } else { stored.to_string() };
+    let data = add.data.as_ref().and_then(Content::text);
+    let mut found = original(&add.queue, add.name.as_deref()?, add.key.as_deref(), &options, data);
+    found.request.seq = add.seq();
+    found.refusal = found
+        .refusal
+        .or(links.is_in_flow.then_some(Refusal::InFlow))
+        .or(links.is_scheduled.then_some(Refusal::Scheduled));
+    let id = if add.is_injected_duplicate() { None } else { add.unused_id.as_ref().or(add.job.as_ref()) };
+    found.node = Some(BatchMember {
+        batch: add.trace.batch,
+        name: id.map(|id| Keyspace::from(&add.queue).key(id)),
+        has_parent: !parsed["parent"].is_null(),
+        links: Vec::from_iter(flow_replay::parent_hash(&parsed)),
+    });
+    Some(found)
 }

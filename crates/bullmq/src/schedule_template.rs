@@ -5,15 +5,14 @@ use crate::flavor::{self, Flavor};
 use crate::keyspace::Keyspace;
 use crate::schedules;
 use crate::servers::Servers;
-use onceover_backend::scripted::option_links;
-use onceover_backend::{Add, Content, Decision, Error, ErrorKind, JobLinks, QueueName};
+use onceover_backend::{Error, ErrorKind, OriginalAdd, QueueName};
 use serde_json::{Map, Value as Json};
 
 /// The options that tie a job to its schedule and its time.
 const RUN_OPTIONS: [&str; 7] = ["repeat", "jobId", "delay", "timestamp", "prevMillis", "repeatJobKey", "tm"];
 
 /// A job scheduler stores its template. A repeatable job has none, so the job of its next run serves as one.
-pub async fn read(servers: &Servers, queue: &QueueName, id: &str) -> Result<Add, Error> {
+pub async fn read(servers: &Servers, queue: &QueueName, id: &str) -> Result<OriginalAdd, Error> {
     let refused = |reason: &str| Error::new(ErrorKind::Forbidden, format!("Schedule `{id}` {reason}"));
     let keyspace = Keyspace::from(queue);
     let conn = servers.for_queue(&keyspace).await?;
@@ -47,12 +46,7 @@ pub async fn read(servers: &Servers, queue: &QueueName, id: &str) -> Result<Add,
         options.entry(*name).or_insert(0.into());
     }
     let options = Json::Object(options);
-    Ok(Add {
-        name: record.text("name").map(str::to_owned),
-        data: Some(Content::from(record.text("data").unwrap_or("{}"))),
-        key: options["de"]["id"].as_str().or(options["debounce"]["id"].as_str()).map(str::to_owned),
-        links: Some(Box::new(JobLinks { is_in_group: !options["group"].is_null(), ..option_links(&options) })),
-        options: Some(options.to_string().into()),
-        ..Add::new(queue.clone(), 0, String::new(), Decision::Unknown)
-    })
+    let name = record.text("name").ok_or_else(|| refused("has no job name."))?;
+    let key = options["de"]["id"].as_str().or(options["debounce"]["id"].as_str());
+    Ok(crate::replay::original(queue, name, key, &options.to_string(), Some(record.text("data").unwrap_or("{}"))))
 }

@@ -6,7 +6,7 @@ use crate::{CHANGED, FAILURE, note, print_result};
 use onceover_actions::{adds, jobs};
 use onceover_args::client::{ReplayOf, ReplayOptions};
 use onceover_args::queue::QueueOptions;
-use onceover_backend::{Backend, Content, Error, ErrorKind, Guarded, NewJob, QueueName, ReplayJob, ReplaySource};
+use onceover_backend::{AddJob, Backend, Error, ErrorKind, Guarded, NewJob, QueueName};
 use onceover_connect::ServerUrl;
 use onceover_explain::text::decision::predicted_sentences;
 use onceover_explain::text::{shell, visible};
@@ -24,17 +24,19 @@ pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<
     let job = NewJob { data: payload(job.data)?, ..job };
     adds::check_payload(&job.data)?;
     let target = backend.add_target(&args.queue).await?;
-    backend.check_add(&target.queue, &job).await?;
+    let plan = backend.plan_add(target.queue.clone(), job.clone()).await?;
     note(format!("Add to {} on {}", visible(&target.queue.to_string()), backend.title()));
     note(format!("{} {}", visible(&job.name), excerpt(&job.data.as_str().into(), PROMPT_BYTES_MAX)).trim_start());
     adds::describe_options(&job).inspect(|options| note(options));
     adds::new_queue_warning(backend, &target).await.inspect(|warning| terminal::warn(warning));
-    let plan = backend.plan_add(target.queue.clone(), job).await?;
-    adds::loss_warnings(&plan.losses).for_each(|warning| terminal::warn(&warning));
+    note(predicted_sentences(&plan.prediction));
+    let warnings = adds::Warnings::read(backend, &plan, false).await?;
+    warnings.all().iter().for_each(|warning| terminal::warn(warning));
+    warnings.note.inspect(|gap| note(gap));
     if prompt.is_some_and(|prompt| !prompt.is_confirmed("Add the job?")) {
         return Ok(FAILURE);
     }
-    let report = match adds::add(backend, plan).await {
+    let report = match adds::send(backend, plan).await {
         Ok(report) => report,
         Err(error) => return exit_code(error),
     };
@@ -59,25 +61,25 @@ pub async fn replay(backend: &Guarded, args: ReplayOptions) -> Result<u8, Error>
             Err(error) => Err(error),
         },
     };
-    let plan = match planned {
-        Ok(plan) => plan,
+    let adds::Replay { plan, summary, warnings } = match planned {
+        Ok(replay) => replay,
         Err(error) => return exit_code(error),
     };
-    let queue = plan.source.queue().clone();
+    let queue = plan.request.queue.clone();
     let (subject, mut row) = match &args.source {
         ReplayOf::Job(id) => (format!("Add for job {}", visible(id)), json!({ "id": id })),
         ReplayOf::Add(seq) => (format!("Add #{seq}"), json!({ "add": seq })),
     };
     note(format!("{subject} in {} on {}", visible(&queue.to_string()), backend.title()));
-    note(format!("{} {}", visible(plan.source.name()), payload_excerpt(&plan)));
-    note(predicted_sentences(&plan.prediction));
-    for warning in adds::replay_warnings(&plan) {
+    note(format!("{} {}", visible(&plan.request.job.name), payload_excerpt(&plan)));
+    note(summary);
+    for warning in warnings.all() {
         terminal::warn(&warning);
     }
     if prompt.is_some_and(|prompt| !prompt.is_confirmed("Replay?")) {
         return Ok(FAILURE);
     }
-    let report = match adds::replay(backend, plan).await {
+    let report = match adds::send(backend, plan).await {
         Ok(report) => report,
         Err(error) => return exit_code(error),
     };
@@ -88,15 +90,9 @@ pub async fn replay(backend: &Guarded, args: ReplayOptions) -> Result<u8, Error>
     Ok(if report.is_created || report.is_deferred { 0 } else { CHANGED })
 }
 
-/// Returns the start of the payload that a replay sends.
-pub fn payload_excerpt(plan: &ReplayJob) -> String {
-    let edited = plan.edits.data.as_deref().map(Content::from);
-    let original = match &plan.source {
-        ReplaySource::Job(job) => Some(&job.data),
-        ReplaySource::Add(add) => add.data.as_ref(),
-        ReplaySource::Copy(copy) => Some(&copy.job.data),
-    };
-    edited.as_ref().or(original).map(|data| excerpt(data, PROMPT_BYTES_MAX)).unwrap_or_default()
+/// Returns the start of the payload that an add sends.
+pub fn payload_excerpt(plan: &AddJob) -> String {
+    excerpt(&plan.request.job.data.as_str().into(), PROMPT_BYTES_MAX)
 }
 
 /// Prints the command that replays the newest add that `owner` had made a duplicate, after its key or ID has been freed.

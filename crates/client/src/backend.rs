@@ -8,10 +8,10 @@ use crate::parent_ids::WithParentIds;
 use crate::{Client, DEPENDENCIES_MAX, Push, ServerKind, bunqueue, change, onceover, parse, single_page};
 use onceover_backend::runs::RunHistory;
 use onceover_backend::{
-    Add, AddKey, AddResult, AddSource, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
-    Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobCopy, JobDetail, JobField, JobIdScope, JobLinks,
-    JobsQuery, Key, LOCAL_ONLY, NewJob, Outcome, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, ReplayEdits,
-    ReplaySource, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
+    Add, AddEdits, AddRequest, AddResult, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
+    Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks, JobsQuery,
+    Key, LOCAL_ONLY, LogSelection, OriginalAdd, Outcome, Pages, PreparedAdd, Queue, QueueName, QueuePolicy,
+    QueueUpdate, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
 };
 use std::sync::Arc;
 
@@ -42,13 +42,6 @@ impl BrokerBackend {
 
     fn client_for_change(&self, items: usize) -> &Client {
         if items > 1 { &self.bulk_client } else { &self.client }
-    }
-
-    async fn send(&self, push: &Push) -> Result<AddResult, Error> {
-        match self.client.kind() {
-            ServerKind::Onceover => onceover::send(&self.client, push).await,
-            ServerKind::Bunqueue => bunqueue::add::send(&self.client, push).await,
-        }
     }
 
     /// Releases keys one by one, and appends their outcomes until a request fails.
@@ -170,19 +163,6 @@ impl Backend for BrokerBackend {
         }
     }
 
-    async fn check_add(&self, queue: &QueueName, job: &NewJob) -> Result<(), Error> {
-        let push = self.client.add_command(queue, job)?;
-        // Our decoder's rules differ from bunqueue's in details.
-        if self.client.kind() == ServerKind::Onceover { push.decode().map(drop) } else { Ok(()) }
-    }
-
-    async fn key_under_rule(&self, add: AddSource<'_>) -> Result<Option<AddKey>, Error> {
-        match self.client.kind() {
-            ServerKind::Onceover => RuleClient::new(self.client.clone()).key_of(add).await,
-            ServerKind::Bunqueue => Ok(None),
-        }
-    }
-
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
         self.client.job_links(jobs, actions).await
     }
@@ -279,29 +259,45 @@ impl Writer for BrokerBackend {
         self.client_for_change(jobs.len()).change_jobs(jobs, change).await
     }
 
-    async fn replay(&self, job: &Job, edits: &ReplayEdits) -> Result<AddResult, Error> {
-        self.send(&self.client.command_of_job(job, edits).await?).await
+    async fn logged_requests(&self, selection: LogSelection<'_>) -> Result<Vec<OriginalAdd>, Error> {
+        match self.client.kind() {
+            ServerKind::Onceover => onceover::logged_add::requests(&self.client, selection).await,
+            ServerKind::Bunqueue => Ok(Vec::new()),
+        }
     }
 
-    async fn replay_add(&self, add: &Add, edits: &ReplayEdits) -> Result<AddResult, Error> {
-        self.send(&self.client.replay_command(&ReplaySource::Add(Box::new(add.clone())), edits).await?).await
+    async fn rebuild_add(&self, job: &Job, with_data: bool) -> Result<OriginalAdd, Error> {
+        self.client.rebuild_add(job, with_data).await
     }
 
-    async fn stored_add(&self, job: &Job) -> Result<(serde_json::Value, Option<Vec<u8>>), Error> {
-        let Push { fields, data } = self.client.command_of_job(job, &ReplayEdits::default()).await?;
-        Ok((fields, data.map(Vec::from)))
+    async fn prepare_add(&self, base: &AddRequest, edits: &AddEdits) -> Result<PreparedAdd, Error> {
+        let request = self.client.edited(base, edits)?;
+        // Our decoder's rules differ from bunqueue's in details.
+        if self.client.kind() == ServerKind::Bunqueue {
+            return Ok(request.into());
+        }
+        let add = Push::from(&request).decode()?;
+        let key = RuleClient::new(self.client.clone()).key_of(add).await?;
+        Ok(PreparedAdd { request, key, record: None })
     }
 
-    async fn replay_copy(&self, copy: &JobCopy, edits: &ReplayEdits) -> Result<AddResult, Error> {
-        self.send(&self.client.replay_command(&ReplaySource::Copy(Box::new(copy.clone())), edits).await?).await
+    async fn add(&self, request: &AddRequest) -> Result<AddResult, Error> {
+        match self.client.kind() {
+            ServerKind::Onceover => onceover::send(&self.client, &request.into()).await,
+            ServerKind::Bunqueue => bunqueue::add::send(&self.client, &request.into()).await,
+        }
+    }
+
+    async fn add_flow(&self, adds: &[OriginalAdd], is_dry_run: bool) -> Result<Vec<AddResult>, Error> {
+        let flow = crate::FlowPush::new(adds)?;
+        if !is_dry_run {
+            self.client.connection().execute_packed("PUSHF", &flow.frame).await??;
+        }
+        Ok(flow.results())
     }
 
     async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
         self.client.edit_data(job, data).await
-    }
-
-    async fn add(&self, queue: &QueueName, job: &NewJob) -> Result<AddResult, Error> {
-        self.send(&self.client.add_command(queue, job)?).await
     }
 
     async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<(), Error> {

@@ -13,7 +13,8 @@ use onceover_wire::msgpack::{Raw, Value};
 use std::collections::HashMap;
 
 /// bunqueue keeps these fields of a flow job's payload itself, and rejects an update that has them.
-const FLOW_FIELDS: [&str; 5] = ["__parentId", "__parentQueue", "__childrenIds", "__flowParentId", "__flowParentIds"];
+pub(crate) const FLOW_FIELDS: [&str; 5] =
+    ["__parentId", "__parentQueue", "__childrenIds", "__flowParentId", "__flowParentIds"];
 
 impl Client {
     /// Replaces a job's payload with `data` (JSON), if a read just before finds the job and its payload unchanged.
@@ -43,7 +44,7 @@ impl Client {
 }
 
 /// Returns the edited payload in the form of the stored one, without those of the `omitted` fields that are stored.
-fn merged(edited: &[u8], stored: &[u8], omitted: &[&str]) -> BytesMut {
+pub(crate) fn merged(edited: &[u8], stored: &[u8], omitted: &[&str]) -> BytesMut {
     let (Ok(edited), Ok(stored)) = (Raw::parse(edited), Raw::parse(stored)) else { return edited.into() };
     let mut merge = Merge::default();
     merge.collect_non_json(stored);

@@ -141,10 +141,14 @@ impl Client {
         if let Some((_, _, links)) = cached {
             return Ok(links);
         }
-        let links = match self.connection.try_query(json!({ "cmd": "GetJob", "id": job.id })).await? {
+        let mut links = match self.connection.try_query(json!({ "cmd": "GetJob", "id": job.id })).await? {
             Err(rejection) if rejection.is_not_found() => return Ok(JobLinks::of_state(job.state)),
             response => replay::links(&response?["job"]),
         };
+        // An Onceover broker still knows the delay of a retried job.
+        if self.kind() == ServerKind::Onceover {
+            links.unsupported.clear();
+        }
         *slot() = Some((job.id.clone(), job.version.clone(), links.clone()));
         Ok(links)
     }

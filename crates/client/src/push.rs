@@ -1,9 +1,15 @@
 //! Builds and sends the `PUSH` command of an add or a replay.
 
-use crate::{Client, ServerKind};
+use crate::edit::merged;
+use crate::{Client, ServerKind, parse};
 use bytes::{BufMut, Bytes, BytesMut};
-use onceover_backend::{Error, ErrorKind, NewJob, QueueName, RetryDelay, explain_rejection};
-use onceover_wire::json::{from_json, write_json};
+use onceover_backend::{
+    AddEdits, AddRequest, Error, ErrorKind, NewJob, OriginalAdd, Refusal, RetryDelay, apply_option_edits,
+    explain_rejection,
+};
+use onceover_engine::api::command::Command;
+use onceover_engine::model::job_spec::{Add, Payload};
+use onceover_wire::json::{from_json, to_json, write_json};
 use onceover_wire::long_integer;
 use onceover_wire::msgpack::write::{self, MapWriter};
 use onceover_wire::msgpack::{Raw, Value as Packed};
@@ -16,52 +22,124 @@ const CHECKED_FIELDS: [&str; 10] =
 
 /// A `PUSH` command.
 pub struct Push {
-    /// All fields except `cmd` and `data`. Null fields are not sent, because bunqueue would take null as a value.
+    /// All fields except `data`. Null fields are not sent, because bunqueue would take null as a value.
     pub fields: Value,
     /// The payload as MessagePack.
-    pub(crate) data: Option<Bytes>,
+    pub data: Option<Payload>,
+}
+
+impl From<&AddRequest> for Push {
+    fn from(request: &AddRequest) -> Push {
+        let mut fields: Value = request.options.as_deref().and_then(|fields| fields.parse().ok()).unwrap_or_default();
+        fields["cmd"] = "PUSH".into();
+        fields["queue"] = request.queue.name.as_str().into();
+        Push { fields, data: request.packed.clone() }
+    }
 }
 
 impl Push {
     /// Decodes the command as an Onceover broker does, and fails with the same error if it is invalid.
-    pub fn decode(&self) -> Result<Request, Error> {
-        let decoded = onceover_wire::decode(&self.encode()).result;
-        decoded.map_err(|error| Error {
-            field: CHECKED_FIELDS.into_iter().find(|field| error.field.as_deref() == Some(field)),
-            ..Error::new(ErrorKind::InvalidInput, explain_rejection(&error.text))
-        })
+    pub fn decode(&self) -> Result<Add, Error> {
+        match decode_frame(&self.encode())? {
+            Request::Engine(Command::Push { add, .. }) => Ok(add),
+            _ => Err(Error::new(ErrorKind::InvalidInput, "The command is not an add.")),
+        }
     }
 
-    fn encode(&self) -> BytesMut {
+    /// Returns the frame without its length prefix.
+    pub fn encode(&self) -> BytesMut {
         let mut bytes = BytesMut::new();
         let mut map = MapWriter::begin(&mut bytes);
-        map.str("cmd", "PUSH");
         write_fields(&mut map, &self.fields);
         self.data.iter().for_each(|data| map.raw("data", data));
         drop(map);
         bytes
     }
+
+    /// Returns the IDs of the parent, the children and the dependencies.
+    pub(crate) fn linked_ids(&self) -> Vec<String> {
+        let lists = ["childrenIds", "dependsOn"].into_iter().filter_map(|name| self.fields[name].as_array());
+        lists.flatten().chain([&self.fields["parentId"]]).filter_map(parse::string).collect()
+    }
+
+    /// Interprets the command of an earlier add.
+    pub fn into_original(self) -> OriginalAdd {
+        let fields = &self.fields;
+        let dedup = &fields["dedup"];
+        let job = NewJob {
+            name: parse::string(&fields["name"]).unwrap_or_default(),
+            data: self.data.as_deref().map(to_json).unwrap_or_default(),
+            id: parse::string(&fields["jobId"]),
+            delay_ms: fields["delay"].as_u64().filter(|delay| *delay > 0),
+            priority: fields["priority"]
+                .as_i64()
+                .and_then(|priority| priority.try_into().ok())
+                .filter(|priority| *priority != 0),
+            attempts: fields["maxAttempts"].as_u64().and_then(|attempts| attempts.try_into().ok()),
+            backoff: RetryDelay::parse(&fields["backoff"]),
+            lifo: fields["lifo"] == true,
+            remove_on_complete: fields["removeOnComplete"] == true,
+            remove_on_fail: fields["removeOnFail"] == true,
+            key: parse::string(&fields["uniqueKey"]).or_else(|| parse::string(&dedup["key"])),
+            ttl_ms: dedup["ttl"].as_u64(),
+            extend: dedup["extend"] == true,
+            replace: dedup["replace"] == true,
+            keep_last: dedup["keepLastIfActive"] == true,
+            reschedule: false,
+        };
+        let refusal = if self.linked_ids().is_empty() {
+            fields["repeat"].is_object().then_some(Refusal::Scheduled)
+        } else {
+            Some(Refusal::InFlow)
+        };
+        let queue = parse::queue(fields["queue"].as_str().unwrap_or_default());
+        let request =
+            AddRequest { queue, job, options: Some(fields.to_string()), packed: self.data, seq: None, schedule: None };
+        OriginalAdd { request, refusal, has_payload: true, caveat: None, node: None }
+    }
+}
+
+pub(crate) fn decode_frame(frame: &[u8]) -> Result<Request, Error> {
+    onceover_wire::decode(frame).result.map_err(|error| Error {
+        field: CHECKED_FIELDS.into_iter().find(|field| error.field.as_deref() == Some(field)),
+        ..Error::new(ErrorKind::InvalidInput, explain_rejection(&error.text))
+    })
 }
 
 impl Client {
-    /// Returns the command that adds a new job.
-    pub fn add_command(&self, queue: &QueueName, job: &NewJob) -> Result<Push, Error> {
+    /// Applies edits to a request. The values of a payload that were not edited keep their encoding.
+    pub(crate) fn edited(&self, base: &AddRequest, edits: &AddEdits) -> Result<AddRequest, Error> {
+        let mut request = base.clone();
+        if let Some(job) = &edits.job {
+            let mut fields: Value = base.options.as_deref().and_then(|fields| fields.parse().ok()).unwrap_or_default();
+            apply_option_edits(&mut fields, &self.job_fields(&base.job)?, &self.job_fields(job)?);
+            request.options = Some(fields.to_string());
+            request.job = NewJob { data: request.job.data, ..job.clone() };
+        }
+        if let Some(data) = &edits.data {
+            let packed = if data.trim().is_empty() { None } else { Some(self.pack_payload(data)?) };
+            request.packed =
+                packed.map(|packed| merged(&packed, base.packed.as_deref().unwrap_or_default(), &[])[..].into());
+            request.job.data.clone_from(data);
+        }
+        Ok(request)
+    }
+
+    fn job_fields(&self, job: &NewJob) -> Result<Value, Error> {
         // Without a name, the server would take one from the payload's `name` field and remove it there.
         let name = if job.name.is_empty() { "default" } else { &job.name };
-
         let backoff = job.backoff.map(|RetryDelay { kind, delay_ms }| {
             kind.map_or_else(|| json!(delay_ms), |kind| json!({ "type": kind, "delay": delay_ms }))
         });
-        let fields = json!({
-            "queue": queue.name, "name": name, "jobId": job.id, "delay": job.delay_ms, "uniqueKey": job.key, "dedup": self.dedup_fields(job)?,
+        Ok(json!({
+            "name": name, "jobId": job.id, "delay": job.delay_ms, "uniqueKey": job.key, "dedup": self.dedup_fields(job)?,
             "priority": job.priority, "maxAttempts": job.attempts, "backoff": backoff, "lifo": job.lifo.then_some(true),
             "removeOnComplete": job.remove_on_complete.then_some(true), "removeOnFail": job.remove_on_fail.then_some(true),
-        });
-        Ok(Push { fields, data: Some(self.pack_payload(&job.data)?) })
+        }))
     }
 
     /// Returns the `dedup` field of a job. Fails if the server would ignore one of its options.
-    pub(crate) fn dedup_fields(&self, job: &NewJob) -> Result<Value, Error> {
+    fn dedup_fields(&self, job: &NewJob) -> Result<Value, Error> {
         if job.reschedule {
             return Err(Error::invalid("dedup.reschedule", "Only BullMQ supports `reschedule`."));
         }

@@ -1,10 +1,10 @@
 //! Reconstructs the add of a job from its record.
 
-use crate::Client;
-use crate::onceover::logged_add::logged_command;
+use crate::onceover::logged_add::job_fields;
 use crate::packed::PackedRecord;
 use crate::push::Push;
-use onceover_backend::{Error, ErrorKind, Job, JobAction, JobLinks, Refusal, ReplayEdits, ReplaySource};
+use crate::{Client, ServerKind};
+use onceover_backend::{Error, ErrorKind, Job, JobAction, JobLinks, OriginalAdd, Refusal};
 use onceover_engine::model::deduplication_rule::is_rule_key;
 use serde_json::{Value, json};
 
@@ -35,59 +35,38 @@ const UNKNOWN_DELAY: &str = "The job was added with a delay, which the server ov
     add it again with `onceoverd add --delay`.";
 
 impl Client {
-    /// Returns the command that sends an add again.
-    pub async fn replay_command(&self, source: &ReplaySource, edits: &ReplayEdits) -> Result<Push, Error> {
-        match source {
-            ReplaySource::Job(job) => self.command_of_job(job, edits).await,
-            ReplaySource::Add(add) => self.edited(logged_command(add)?, edits),
-            ReplaySource::Copy(copy) => {
-                self.edited(Push { fields: copy.fields.clone(), data: copy.data.clone().map(Into::into) }, edits)
-            }
-        }
-    }
-
-    /// Reads a job and returns a command that adds it again.
-    pub async fn command_of_job(&self, job: &Job, edits: &ReplayEdits) -> Result<Push, Error> {
+    pub(crate) async fn rebuild_add(&self, job: &Job, with_data: bool) -> Result<OriginalAdd, Error> {
         let gone = || Error::new(ErrorKind::InvalidInput, format!("Job {} and its payload no longer exist.", job.id));
-        let PackedRecord { record, data: stored } = self.connection.packed_record(&job.id).await?.ok_or_else(gone)?;
-        let delay = original_delay(&record).ok_or_else(|| Refusal::Unsupported(UNKNOWN_DELAY.to_owned()))?;
-        let mut fields = json!({ "jobId": record["customId"], "delay": delay });
-        for name in OPTIONS {
-            fields[name] = record[name].clone();
-        }
-        if record["backoffConfig"].is_object() {
-            fields["backoff"] = record["backoffConfig"].clone();
-        }
-        // A key that a rule derived from the old payload does not apply to a new one.
-        if (edits.data.is_some() || edits.name.is_some()) && record["uniqueKey"].as_str().is_some_and(is_rule_key) {
-            fields["uniqueKey"] = Value::Null;
-        }
-        if !fields["uniqueKey"].is_null() {
-            let [ttl, extend, replace] =
-                ["Ttl", "Extend", "Replace"].map(|name| &record[format!("deduplication{name}")]);
-            fields["dedup"] = json!({ "ttl": ttl, "extend": extend, "replace": replace });
-        }
+        let PackedRecord { record, data } = self.connection.packed_record(&job.id).await?.ok_or_else(gone)?;
+        let exact = if self.kind == ServerKind::Onceover { job_fields(self, &job.id).await? } else { None };
+        let fields = exact.map_or_else(|| fields_of_record(&record, self.kind), Ok)?;
         // A stored payload that cannot be sent again does not matter if it is being replaced.
-        let stored = if edits.data.is_some() { None } else { stored? };
-        self.edited(Push { fields, data: stored }, edits)
+        let data = if with_data { data? } else { data.unwrap_or_default() };
+        Ok(OriginalAdd {
+            has_payload: with_data,
+            ..Push { fields, data: data.map(|data| data[..].into()) }.into_original()
+        })
     }
+}
 
-    fn edited(&self, add: Push, edits: &ReplayEdits) -> Result<Push, Error> {
-        let Push { mut fields, data: stored } = add;
-        if let Some(name) = &edits.name {
-            fields["name"] = if name.is_empty() { "default" } else { name }.into();
-        }
-        if let Some(edited) = &edits.options {
-            fields["jobId"] = json!(edited.id);
-            fields["delay"] = json!(edited.delay_ms);
-            fields["uniqueKey"] = json!(edited.key);
-            fields["dedup"] = self.dedup_fields(edited)?;
-        }
-        if edits.replace && fields["dedup"].is_object() {
-            fields["dedup"]["replace"] = true.into();
-        }
-        Ok(Push { fields, data: edits.data.as_deref().map_or(Ok(stored), |data| self.pack_payload(data).map(Some))? })
+fn fields_of_record(record: &Value, server: ServerKind) -> Result<Value, Error> {
+    let delay = original_delay(record).ok_or_else(|| Refusal::Unsupported(UNKNOWN_DELAY.to_owned()))?;
+    let mut fields = json!({ "cmd": "PUSH", "jobId": record["customId"], "delay": delay });
+    for name in OPTIONS {
+        fields[name] = record[name].clone();
     }
+    if record["backoffConfig"].is_object() {
+        fields["backoff"] = record["backoffConfig"].clone();
+    }
+    // The queue's rule derives its key again.
+    if server == ServerKind::Onceover && record["uniqueKey"].as_str().is_some_and(is_rule_key) {
+        fields["uniqueKey"] = Value::Null;
+    }
+    if !fields["uniqueKey"].is_null() {
+        let [ttl, extend, replace] = ["Ttl", "Extend", "Replace"].map(|name| &record[format!("deduplication{name}")]);
+        fields["dedup"] = json!({ "ttl": ttl, "extend": extend, "replace": replace });
+    }
+    Ok(fields)
 }
 
 /// Returns the links that decide whether a job can be replayed.
@@ -97,8 +76,6 @@ pub(crate) fn links(record: &Value) -> JobLinks {
     JobLinks {
         is_in_flow: !record["parentId"].is_null() || has_items("childrenIds") || has_items("dependsOn"),
         is_scheduled: !record["repeat"].is_null(),
-        has_custom_id: !record["customId"].is_null(),
-        dedup: crate::parse::dedup(record),
         delay_ms: original_delay(record).unwrap_or(0),
         unsupported: unknown_delay.into_iter().collect(),
         is_locked: false,

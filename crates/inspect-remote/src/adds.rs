@@ -1,25 +1,24 @@
 //! Lists the cached adds of a remote connection.
 
 use crate::cache::{Cache, KeyName, with_current_ttl};
-use crate::compose::if_queue_exists;
 use crate::connection::Connection;
 use crate::local::broker_down;
 use crate::log::superseded;
 use crate::origin::Origin;
-use crate::replay;
+use crate::row_source::if_queue_exists;
 use crate::ticks::{self, Ticks};
 use onceover_actions::ui::details::add::{AddValues, OpenedAdd, Present, follows_deferral, is_deferred, warn_of_stuck};
 use onceover_actions::ui::details::job_values::text;
 use onceover_backend::job_options::long_name;
 use onceover_backend::record::JobEnd;
-use onceover_backend::{Add, Backend, Capability, Content, Decision, JobState, Key, KeyKind, QueueSystem};
+use onceover_backend::{
+    Add, Backend, CLOCK_SKEW_MAX_MS, Capability, Content, Decision, JobState, Key, KeyKind, QueueSystem,
+};
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_engine::model::key::DecisionCode;
 use onceover_explain::api::request::{AddsChip, AddsQuery};
 use onceover_explain::api::result::add_not_found;
-use onceover_explain::api::view::{
-    Action, ActionStatus, AddCounts, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Named,
-};
+use onceover_explain::api::view::{AddCounts, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Named};
 use onceover_explain::query::limits::PAGE_ROWS_MAX;
 use onceover_explain::rows::add::{AddFacts, build_filter};
 use onceover_explain::rows::remote::{UNREPORTED_ADD_FIELDS, add_facts, add_row};
@@ -30,8 +29,6 @@ use onceover_explain::text::words::{chip, decision_code, is_deduplicated};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// A job whose timestamp is later than an add by more than this is another job. Producers set it from their own clocks.
-const CLOCK_SKEW_MAX_MS: i64 = 60_000;
 /// How many of a key's newest adds are searched for the one that followed a deferred add.
 const LATER_ADDS_MAX: usize = 1_000;
 
@@ -202,7 +199,6 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<OpenedAdd, ApiErr
         read_end(connection, seq, &mut add, recorded.as_ref()).await?;
     }
     let next_add = next_add(connection, seq, &add).await?;
-    let refusal = replay::refusal(connection, recorded.as_ref().unwrap_or(&add), job.as_ref()).await;
     let (data, owner_data, options) = match recorded {
         Some(add) => (add.data, add.existing_data, add.options.as_ref().map(option_list).unwrap_or_default()),
         None => {
@@ -216,11 +212,6 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<OpenedAdd, ApiErr
         }
     };
     let cache = connection.cache();
-    let reason = match &data {
-        Some(data) if data.is_loaded() => refusal,
-        _ => Some("The payload of this add is not available.".to_owned()),
-    };
-    let replay = ActionStatus { action: Action::Replay, allowed: reason.is_none(), reason };
     let row = cache.logged_row(seq, &add);
     let values = AddValues {
         options,
@@ -240,7 +231,7 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<OpenedAdd, ApiErr
         key_end: KeyChange::Free,
         next_add,
     };
-    Ok(OpenedAdd { add, row, values, present, can: connection.can().into_iter().chain([replay]).collect() })
+    Ok(OpenedAdd { add, row, values, present, can: connection.can() })
 }
 
 /// Completes the add of a removed job with that job's end. The result is final, so the events are searched only once.

@@ -4,11 +4,11 @@ use crate::cache::{Cache, key_name};
 use crate::edit::{self, LoadedPayloads};
 use crate::jobs::{self, Search};
 use crate::key_summary::{scan_status, stuck};
-use crate::new_job::add_options;
 use crate::origin::Origin;
 use crate::poller::{Poller, is_disconnected};
-use crate::{adds, compose, flow, history, job, keys, queues, replay, requeue, run_schedule};
+use crate::{adds, flow, history, job, keys, queues, requeue};
 use onceover_actions::ui;
+use onceover_actions::ui::add_form::add_options;
 use onceover_actions::ui::details;
 use onceover_activity::{Ending, Outcome};
 use onceover_backend::{
@@ -48,8 +48,6 @@ pub struct Connection {
     /// When this connection replaced one whose server had changed.
     replaced_at: Option<Instant>,
     pub plans: ui::Plans,
-    pub replays: replay::Replays,
-    pub schedule_runs: run_schedule::Plans,
     /// When the live capture that this window started ends.
     own_capture: Mutex<Option<Instant>>,
     pub loaded_payloads: Mutex<LoadedPayloads>,
@@ -72,8 +70,6 @@ impl Connection {
             epoch: 0,
             replaced_at: None,
             plans: ui::Plans::default(),
-            replays: replay::Replays::default(),
-            schedule_runs: run_schedule::Plans::default(),
             own_capture: Mutex::default(),
             loaded_payloads: Mutex::default(),
             cache: Arc::default(),
@@ -146,7 +142,6 @@ impl Connection {
                     result?
                 }
                 Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Poll(self.poll().await)),
-                Request::Connection(ConnectionRequest::ReplayJob(job)) => replay::apply(self, plan, job).await?,
                 Request::Connection(ConnectionRequest::Capture { for_ms }) => self.set_capture(for_ms)?,
                 Request::Connection(ConnectionRequest::AllowChanges { allowed, for_ms }) => self.allow(allowed, for_ms),
                 Request::BrokerQuery(_) | Request::BrokerAction(_) | Request::App(_) | Request::Activity(_) => {
@@ -183,27 +178,28 @@ impl Connection {
                 QueueQuery::Jobs(query) => Reply::Jobs(jobs::page(self, &query).await?),
                 QueueQuery::Job { id } => Reply::Job(Box::new(details::job::open(self, id).await?)),
                 QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
-                QueueQuery::JobsPreview { action: Action::Replay, jobs, add, data_text, edited } => {
-                    Reply::JobsPreview(replay::preview(self, jobs, add, data_text, edited.as_deref()).await?)
+                QueueQuery::Draft { seq, id } => Reply::Draft(Box::new(ui::adds::draft(self, seq, id).await?)),
+                QueueQuery::ReplayFlowPreview { seq } => {
+                    Reply::ChangePreview(ui::flow_replay::preview(self, seq).await?)
                 }
-                QueueQuery::JobsPreview { action: Action::Return, jobs, .. } => {
+                QueueQuery::JobsPreview { action: Action::Return, jobs } => {
                     Reply::JobsPreview(requeue::preview(self, jobs).await?)
                 }
                 QueueQuery::RemoveFlowPreview { id } => Reply::ChangePreview(ui::flows::preview(self, id).await?),
                 QueueQuery::RunSchedulePreview(schedule) => {
-                    Reply::ChangePreview(run_schedule::preview(self, schedule).await?)
+                    Reply::ChangePreview(ui::run_schedule::preview(self, schedule).await?)
                 }
-                QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs, .. } => {
+                QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs } => {
                     Reply::JobsPreview(ui::purge::preview(self, action, jobs).await?)
                 }
-                QueueQuery::JobsPreview { action, jobs, .. } => {
+                QueueQuery::JobsPreview { action, jobs } => {
                     Reply::JobsPreview(ui::jobs::preview(self, action, jobs).await?)
                 }
                 QueueQuery::Flow { id } => Reply::Flow(flow::view(self, &id).await?),
                 QueueQuery::History(query) => Reply::History(Box::new(history::charts(self, query).await?)),
                 QueueQuery::Hotspots(query) => Reply::Hotspots(history::hotspots(self, query).await?),
                 QueueQuery::ReadAdd { text, origin } => Reply::AddRead(parse_command(&text, origin).into()),
-                QueueQuery::DryRun(add) => Reply::DryRun(Box::new(compose::dry_run(self, &add).await?)),
+                QueueQuery::DryRun(add) => Reply::DryRun(Box::new(ui::adds::dry_run(self, &add).await?)),
                 QueueQuery::CleanPreview(request) => {
                     Reply::CleanPreview(ui::queues::clean_preview(self, request).await?)
                 }
@@ -227,14 +223,15 @@ impl Connection {
             QueueAction::ReturnJob { id } => requeue::apply(self, plan, id).await?,
             QueueAction::RemoveFlow { id } => ui::flows::remove(self, plan, id).await?,
             QueueAction::RunSchedule(schedule) => {
-                let result = run_schedule::apply(self, plan, schedule.clone()).await?;
+                let result = ui::run_schedule::apply(self, plan, schedule.clone()).await?;
                 self.record_manual_run(schedule, &result);
                 result
             }
             QueueAction::BulkJobs { action: Action::Return, .. } => {
                 return Err(bad_request("action: must be retry, remove or promote"));
             }
-            QueueAction::SendAdd(add) => compose::send(self, &add, plan).await?,
+            QueueAction::ReplayFlow { seq } => ui::flow_replay::apply(self, plan, seq).await?,
+            QueueAction::SendAdd(add) => ui::adds::send(self, &add, plan).await?,
             QueueAction::EditJobData { id, data_mark, data_text, generation: _ } => {
                 edit::edit_data(self, id, &data_mark, &data_text).await?
             }

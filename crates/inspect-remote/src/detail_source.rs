@@ -35,6 +35,14 @@ impl DetailSource for Connection {
         crate::adds::open(self, seq).await
     }
 
+    async fn listed_add(&self, seq: u64) -> Result<Add, ApiError> {
+        let mut add = self.logged_add(seq).await?;
+        if self.with_reused_job_id(vec![seq]).await?.contains(&seq) {
+            add.job = None;
+        }
+        Ok(add)
+    }
+
     async fn known(&self, text: &str) -> Result<Known, ApiError> {
         let mut queues: Vec<QueueName> = self.cache().queues.keys().cloned().collect();
         if queues.is_empty() {

@@ -92,8 +92,9 @@ pub async fn add_runs(connection: &Connection, detail: &mut BackendJob) -> Resul
     let Origin::Local { broker, .. } = &connection.origin else { return Ok(None) };
     let queue = connection.origin.ids().queue(&detail.job.queue).into_owned();
     let id = detail.job.id.clone();
-    let entry = broker.view(move |core| core.add_log.scripted_creator(&queue, &id).cloned());
-    let Some(entry) = entry.await.map_err(broker_down)?.filter(|entry| entry.removed_at().is_none()) else {
+    let added_at = detail.job.added_at.unwrap_or(0);
+    let entry = broker.view(move |core| core.add_log.confirmed_creator(&queue, &id, added_at).cloned());
+    let Some(entry) = entry.await.map_err(broker_down)? else {
         return Ok(None);
     };
     if let Some(record) = &entry.record {

@@ -3,7 +3,7 @@
 use super::*;
 use crate::testing::{Fake, NOW, queue};
 use onceover_backend::{Content, JobDetail};
-use onceover_explain::api::request::{ConnectionRequest, JobSelection, QueueAction, QueueQuery, ReplayJob, Request};
+use onceover_explain::api::request::{ConnectionRequest, JobSelection, QueueAction, QueueQuery, Request};
 use onceover_explain::api::view::{Action, ActionResult, JobState as State, Reply};
 
 fn job(id: &str, state: JobState, data: &str) -> JobDetail {
@@ -126,16 +126,7 @@ async fn ineligible_jobs_are_skipped() {
     let (fake, connection) = open().await;
     let all = JobSelection::Matching { queue: None, state: None, filter: String::new(), exactly: None };
     let Ok(Reply::JobsPreview(preview)) = connection
-        .handle(
-            Request::QueueQuery(QueueQuery::JobsPreview {
-                edited: None,
-                action: Action::Retry,
-                jobs: all.clone(),
-                add: None,
-                data_text: None,
-            }),
-            None,
-        )
+        .handle(Request::QueueQuery(QueueQuery::JobsPreview { action: Action::Retry, jobs: all.clone() }), None)
         .await
     else {
         panic!("no preview")
@@ -146,22 +137,4 @@ async fn ineligible_jobs_are_skipped() {
     assert_eq!(result.message, "Retried 1 job. 1 was skipped.");
     assert_eq!(result.left_alone[0].reason, "The job is waiting. Only finished jobs can be retried.");
     assert_eq!(fake.0.lock().jobs.len(), 1);
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_replay_requires_valid_json() {
-    let (_, connection) = open().await;
-    let id = listed(&connection, "id:1").await.rows[0].id.clone();
-    let replay = |data: &str| {
-        Request::Connection(ConnectionRequest::ReplayJob(ReplayJob {
-            edited: None,
-            replaces: None,
-            after_removal: None,
-            id: id.clone(),
-            data_text: Some(data.to_owned()),
-        }))
-    };
-    assert!(done(&connection, replay("{")).await.message.starts_with("The payload is not valid JSON"));
-    let sent = done(&connection, replay("{}")).await;
-    assert_eq!((sent.ok, sent.message.as_str()), (true, "Created job `10`."));
 }

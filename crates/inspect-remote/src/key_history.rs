@@ -1,10 +1,10 @@
 //! Reads the history of a key or job ID on a connection, or in a local BullMQ or Bull queue.
 
 use crate::cache::key_name;
-use crate::compose::if_queue_exists;
 use crate::connection::Connection;
 use crate::local::broker_down;
 use crate::origin::Origin;
+use crate::row_source::if_queue_exists;
 use onceover_actions::ui::Applied;
 use onceover_backend::scripted::parse_dedup;
 use onceover_backend::trace::AddOptions;

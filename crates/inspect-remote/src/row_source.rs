@@ -190,6 +190,7 @@ impl RowSource for Connection {
 
 /// Rereads a queue after a change, so that the next view shows its effect. If that fails, the next poll reports the error.
 pub async fn refresh_queue(connection: &Connection, queue: &QueueName) {
+    connection.cache().names.register(queue);
     connection.searches.lock().clear();
     if let Ok(queue) = connection.backend.queue(&queue.to_string()).await {
         connection.cache().insert_queues(vec![queue]);
@@ -235,4 +236,11 @@ fn forecast(cache: &Cache, keys: &[Key]) -> Option<String> {
             )
         }
     })
+}
+
+pub fn if_queue_exists<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
+    match result {
+        Err(error) if error.kind == ErrorKind::InvalidInput => Ok(None),
+        result => result.map(Some),
+    }
 }

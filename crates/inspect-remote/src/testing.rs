@@ -2,9 +2,9 @@
 
 use crate::connection::Connection;
 use onceover_backend::{
-    Add, AddResult, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, IdentityCheck, Job,
-    JobChange, JobDetail, JobState, JobsQuery, Key, Omission, Outcome, Owner, Page, Pages, Queue, QueueName, Schedule,
-    System, Writer, async_trait,
+    Add, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, IdentityCheck, Job, JobChange,
+    JobDetail, JobState, JobsQuery, Key, Omission, Outcome, Owner, Page, Pages, Queue, QueueName, Schedule, System,
+    Writer, async_trait,
 };
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -199,9 +199,5 @@ impl Writer for Fake {
             content.jobs.retain(|held| !jobs.contains(&held.job));
             jobs.iter().map(|_| Outcome::Applied).collect()
         })
-    }
-
-    async fn replay(&self, job: &Job, _: &onceover_backend::ReplayEdits) -> Result<AddResult, Error> {
-        self.respond(|_| AddResult { decision: Decision::Created, job: format!("{}0", job.id) })
     }
 }

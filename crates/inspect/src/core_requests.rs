@@ -10,9 +10,7 @@ use crate::keys::{self, alert_groups};
 use crate::query::core_access::read_core;
 use crate::{adds, jobs, whatif};
 use onceover_actions::ui::{self, details};
-use onceover_explain::api::request::{
-    BrokerAction, BrokerQuery, JobSelection, QueueAction, QueueQuery, QueueRef, ScheduleAct, ScheduleRef, ScheduleVerb,
-};
+use onceover_explain::api::request::{BrokerAction, BrokerQuery, JobSelection, QueueAction, QueueQuery, QueueRef};
 use onceover_explain::api::result::Outcome;
 use onceover_explain::api::view::{Action, ApiError, Reply, SettingChange};
 use onceover_playground as playground;
@@ -43,21 +41,23 @@ impl Inspector {
             QueueQuery::Jobs(query) => Reply::Jobs(jobs::row::page(broker?, &query).await?),
             QueueQuery::Job { id } => Reply::Job(Box::new(details::job::open(self.rows()?, id).await?)),
             QueueQuery::JobData { id, part, plain } => Reply::Text(jobs::detail::text(broker?, id, part, plain).await?),
-            QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs, .. } => {
+            QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs } => {
                 Reply::JobsPreview(ui::purge::preview(self.rows()?, action, jobs).await?)
             }
-            QueueQuery::JobsPreview { action: Action::Fail, jobs: JobSelection::Ids { mut ids }, .. }
-                if ids.len() == 1 =>
-            {
+            QueueQuery::JobsPreview { action: Action::Fail, jobs: JobSelection::Ids { mut ids } } if ids.len() == 1 => {
                 Reply::JobsPreview(single_job::preview_failure(self.rows()?, ids.remove(0)).await?)
             }
-            QueueQuery::JobsPreview { action, jobs, .. } => {
+            QueueQuery::JobsPreview { action, jobs } => {
                 Reply::JobsPreview(ui::jobs::preview(self.rows()?, action, jobs).await?)
             }
             QueueQuery::ReadAdd { text, origin } => {
                 Reply::AddRead(onceover_explain::compose::check::parse_command(&text, origin).into())
             }
-            QueueQuery::DryRun(new) => Reply::DryRun(Box::new(compose::dry_run(broker?, &new).await?)),
+            QueueQuery::Draft { seq, id } => Reply::Draft(Box::new(ui::adds::draft(self.rows()?, seq, id).await?)),
+            QueueQuery::ReplayFlowPreview { seq } => {
+                Reply::ChangePreview(ui::flow_replay::preview(self.rows()?, seq).await?)
+            }
+            QueueQuery::DryRun(new) => Reply::DryRun(Box::new(ui::adds::dry_run(self.rows()?, &new).await?)),
             QueueQuery::CleanPreview(request) => {
                 Reply::CleanPreview(ui::queues::clean_preview(self.rows()?, request).await?)
             }
@@ -65,7 +65,7 @@ impl Inspector {
             QueueQuery::Schedules(query) => Reply::Schedules(schedules::view(broker?, query).await?),
             QueueQuery::RemoveFlowPreview { id } => Reply::ChangePreview(ui::flows::preview(self.rows()?, id).await?),
             QueueQuery::RunSchedulePreview(schedule) => {
-                Reply::ChangePreview(schedules::preview_run(broker?, schedule).await?)
+                Reply::ChangePreview(ui::run_schedule::preview(self.rows()?, schedule).await?)
             }
             QueueQuery::Flow { id } => Reply::Flow({
                 let rows = self.rows()?;
@@ -89,11 +89,7 @@ impl Inspector {
             BrokerQuery::AddData { seq, plain } => Reply::Text(compose::data_text(broker, seq, plain).await?),
             BrokerQuery::Run => Reply::Run(runs::view(broker).await?),
             BrokerQuery::ExportAdds(request) => Reply::Export(adds::export::export(broker, &request).await?),
-            BrokerQuery::Draft { seq } => Reply::Draft(Box::new(compose::draft(broker, seq).await?)),
             BrokerQuery::JobRecord { id } => Reply::Job(Box::new(jobs::removed::detail(broker, id).await?)),
-            BrokerQuery::ReplayFlowPreview { seq } => {
-                Reply::ChangePreview(adds::flow::preview(self.local_server()?, seq).await?)
-            }
             BrokerQuery::KeyAlerts => Reply::Attention(alert_groups::view(broker, &self.health).await?),
             BrokerQuery::WhatIf(query) => Reply::WhatIf(Box::new(whatif::view(broker, query).await?)),
             BrokerQuery::WhatIfScenario(query) => Reply::Scenario(Box::new(whatif::scenario(broker, query).await?)),
@@ -124,12 +120,11 @@ impl Inspector {
             }
             QueueAction::ReturnJob { id } => jobs::actions::return_to_waiting(broker, id).await,
             QueueAction::RemoveFlow { id } => ui::flows::remove(rows, plan, id).await,
-            QueueAction::RunSchedule(ScheduleRef { queue, name }) => {
-                schedules::act(broker, ScheduleAct { name, act: ScheduleVerb::Run, queue: Some(queue) }).await
-            }
+            QueueAction::RunSchedule(schedule) => ui::run_schedule::apply(rows, plan, schedule).await,
+            QueueAction::ReplayFlow { seq } => ui::flow_replay::apply(rows, plan, seq).await,
             QueueAction::PauseQueue { queue } => ui::queues::set_paused(rows, &queue, true).await,
             QueueAction::ResumeQueue { queue } => ui::queues::set_paused(rows, &queue, false).await,
-            QueueAction::SendAdd(new) => adds::actions::send_add(broker, &new, plan).await,
+            QueueAction::SendAdd(new) => ui::adds::send(rows, &new, plan).await,
             QueueAction::CleanQueue(request) => ui::queues::clean(rows, plan, request).await,
             QueueAction::BulkJobs { action, jobs } => ui::jobs::apply(rows, plan, action, jobs).await,
             QueueAction::MuteAlert { cause, muted } => {
@@ -156,9 +151,7 @@ impl Inspector {
                 settings::change(self.local_server()?, &self.settings, change).await
             }
             BrokerAction::SetKeyWindow(window) => ui::keys::set_ttl(self.rows()?, window).await,
-            BrokerAction::ReplayAdd { seq } => adds::actions::replay_add(broker, seq).await,
             BrokerAction::FailJob { id } => single_job::fail(broker, plan, id).await,
-            BrokerAction::ReplayFlow { seq } => adds::flow::replay(self.local_server()?, seq).await,
             BrokerAction::DrainQueue(QueueRef { queue }) => {
                 ui::purge::apply(self.rows()?, Action::Drain, &queue, plan).await
             }
@@ -172,7 +165,7 @@ impl Inspector {
             BrokerAction::UseRule(rule) => rules::change(broker, rule, plan).await,
             BrokerAction::ChangeLimits(change) => queue_limits::change(broker, change).await,
             BrokerAction::PauseGroup(request) => queue_limits::pause_group(broker, request).await,
-            BrokerAction::StartRun(request) => runs::start(broker, request).await,
+            BrokerAction::StartRun(request) => runs::start(broker, self.rows()?, request).await,
             BrokerAction::StopRun { id } => runs::stop(broker, id).await,
             BrokerAction::StartDemo => self.demo.start(self.local_server()?).await,
             BrokerAction::RemoveDemo => self.demo.remove(broker).await,

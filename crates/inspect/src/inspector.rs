@@ -12,7 +12,7 @@ use crate::keys::health::HealthCache;
 use crate::server::LocalServer;
 use onceover_activity::{ActivityLog, Recording, Server};
 use onceover_backend::{BoxFuture, Error, QueueName};
-use onceover_broker::{BrokerHandle, DataLocation};
+use onceover_broker::{BrokerHandle, BrokerStatus, DataLocation};
 use onceover_connect::ServerUrl;
 use onceover_explain::api::request::{ActivityRequest, AppRequest, ConnectionRequest, Envelope, Request};
 use onceover_explain::api::view::{ApiError, ApiErrorCode, Changed, Overview, Reply};
@@ -254,7 +254,6 @@ impl Inspector {
             Request::BrokerQuery(query) => return self.query_broker(query).await,
             Request::QueueAction(action) => self.change_queues(action, plan).await?,
             Request::BrokerAction(action) => self.change_broker(action, plan).await?,
-            Request::Connection(ConnectionRequest::ReplayJob(job)) => self.replay_job(job, plan).await?,
             Request::Connection(_) => return Err(error(ApiErrorCode::BadRequest, "at: must be a server address")),
         };
         self.alerts.invalidate();
@@ -281,7 +280,14 @@ impl Inspector {
             AppRequest::ImportConnections { connections } => Reply::SavedConnections(editor()?.import(&connections)?),
             AppRequest::KeychainStatus => Reply::KeychainStatus(editor()?.keychain_status().await),
             AppRequest::Scenarios { rules } => Reply::Scenarios(playground::scenarios(rules.unwrap_or_default())),
-            AppRequest::Playground { act } => Reply::Playground(playground::act(act)?),
+            AppRequest::Playground { act } => Reply::Playground(match self.broker() {
+                // A long recording must not delay clients.
+                Ok(broker) if matches!(broker.status(), BrokerStatus::Listening { .. }) => {
+                    let view = broker.run_blocking(move || playground::act(act)).await;
+                    view.map_err(|cause| error(ApiErrorCode::Internal, cause))??
+                }
+                _ => playground::act(act)?,
+            }),
         })
     }
 
@@ -325,6 +331,7 @@ impl Inspector {
             found.map_or_else(|_| overview::from_stopped_broker(broker), |found| overview::with_handle(found, broker));
         let mut found = overview::with_redis(found, server).await;
         found.demo = self.demo.view(broker).await;
+        found.workers += u32::from(found.demo.as_ref().is_some_and(|demo| demo.is_running));
         Overview { read_only: self.settings.read_only(), http_url: self.settings.http_url(), alarms, alerts, ..found }
     }
 }

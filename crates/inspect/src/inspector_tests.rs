@@ -135,16 +135,17 @@ fn release_checks_owner_and_generation_and_can_be_undone() {
 fn logged_add_can_be_replayed() {
     let bench = TestBroker::new();
     bench.add(json!({ "dataText": "{\"big\": 9007199254740993}", "priority": 5 }));
-    let repeated = bench.call(json!({ "type": "replayAdd", "seq": 1 }));
+    let mut replay = bench.call(json!({ "type": "draft", "seq": 1 }))["add"].take();
+    replay["type"] = json!("sendAdd");
+    let repeated = bench.call(replay.clone());
     assert_eq!((&repeated["ok"], &repeated["seq"]), (&json!(true), &json!(2)));
     assert_eq!(bench.call(json!({ "type": "add", "seq": 2 }))["row"]["replayOf"], 1);
     bench.call(bench.key_action("releaseKey"));
-    let created = bench.call(json!({ "type": "replayAdd", "seq": 1 }));
+    let created = bench.call(replay);
     let logged = bench.call(json!({ "type": "add", "seq": created["seq"] }));
     assert!(logged["row"]["why"].as_str().unwrap().contains("had not finished. Both jobs could run."), "{logged}");
     let job = bench.call(json!({ "type": "job", "id": created["jobId"] }));
     assert_eq!((&job["data"]["text"], &job["priority"]), (&json!("{\n  \"big\": 9007199254740993\n}"), &json!(5)));
-    assert_eq!(bench.call(json!({ "type": "replayAdd", "seq": 99 }))["code"], "gone");
     let keys = bench.call(json!({ "type": "keys", "limit": 10 }));
     assert_eq!(keys["rows"][0]["attention"][0]["code"], "twin");
     assert_eq!(keys["rows"][0]["attention"][0]["title"], "2 unfinished jobs share this key");

@@ -1,16 +1,14 @@
 //! Takes over the broker's own requests when they name a BullMQ or Bull queue, job or add, so that they never reach a bunqueue queue.
 
 use crate::Inspector;
-use crate::local_queries::{system_of, unexpected_reply};
+use crate::local_queries::system_of;
 use crate::query::core_access::read_core;
 use onceover_actions::ui;
-use onceover_backend::QueueSystem::{self, BullMq, Bunqueue};
-use onceover_explain::api::request::{
-    BrokerAction, BrokerQuery, JobSelection, QueueAction, QueueQuery, ReplayJob, ScheduleAct, ScheduleRef, ScheduleVerb,
-};
-use onceover_explain::api::result::{Outcome, add_not_found, not_found, refused};
-use onceover_explain::api::view::{Action, ActionResult, ApiError, ApiErrorCode, RefusalCode, Reply, SettingChange};
-use onceover_explain::rows::values::{qualified_id, split_qualified_id};
+use onceover_backend::QueueSystem::{BullMq, Bunqueue};
+use onceover_explain::api::request::{BrokerAction, BrokerQuery, ScheduleAct, ScheduleVerb};
+use onceover_explain::api::result::{not_found, refused};
+use onceover_explain::api::view::{Action, ActionResult, ApiError, ApiErrorCode, RefusalCode, SettingChange};
+use onceover_explain::rows::values::split_qualified_id;
 use onceover_explain::text::words::{code, queue_name};
 
 fn bunqueue_only(feature: &str, queue: &str) -> String {
@@ -26,10 +24,9 @@ impl Inspector {
     ) -> Result<Option<ActionResult>, ApiError> {
         let server = self.local_server()?;
         let Some((queue, feature)) = self.queue_of(action).await? else { return Ok(None) };
-        let system @ BullMq { database } = system_of(&queue) else { return Ok(None) };
+        let BullMq { database } = system_of(&queue) else { return Ok(None) };
         let connection = || server.database(database);
         let result = match action {
-            BrokerAction::ReplayAdd { seq } => self.replay_logged(system, *seq).await,
             BrokerAction::SetKeyWindow(request) => ui::keys::set_ttl(&*connection().await?, request.clone()).await,
             BrokerAction::DrainQueue(_) => ui::purge::apply(&*connection().await?, Action::Drain, &queue, plan).await,
             BrokerAction::ObliterateQueue(_) => {
@@ -37,10 +34,6 @@ impl Inspector {
             }
             BrokerAction::ActOnSchedule(ScheduleAct { name, act: ScheduleVerb::Delete, .. }) => {
                 connection().await?.delete_schedule(&queue, name).await
-            }
-            BrokerAction::ActOnSchedule(ScheduleAct { name, act: ScheduleVerb::Run, .. }) => {
-                let schedule = ScheduleRef { queue: queue.clone(), name: name.clone() };
-                self.change_queues(QueueAction::RunSchedule(schedule), plan).await
             }
             _ => return Ok(Some(refused(RefusalCode::NotPossible, bunqueue_only(feature, &queue)))),
         };
@@ -57,11 +50,6 @@ impl Inspector {
             BrokerAction::DrainQueue(at) | BrokerAction::ObliterateQueue(at) => {
                 (Some(at.queue.clone()), "removing all jobs")
             }
-            &BrokerAction::ReplayAdd { seq } => (
-                read_core(server.broker(), move |core| Some(core.add_log.get(seq)?.scripted()?.queue.to_string()))
-                    .await?,
-                "replays",
-            ),
             BrokerAction::StartRun(run) => (Some(run.add.queue.clone()), "sending an add multiple times"),
             BrokerAction::FailJob { id } => {
                 let is_bullmq = server.system_of_job(id).await? != Bunqueue;
@@ -81,7 +69,6 @@ impl Inspector {
             | BrokerAction::StartDemo
             | BrokerAction::RemoveDemo
             | BrokerAction::ClearLog
-            | BrokerAction::ReplayFlow { .. }
             | BrokerAction::ActOnWebhook(_)
             | BrokerAction::UsePort { .. }
             | BrokerAction::RetryPort
@@ -126,25 +113,5 @@ impl Inspector {
     async fn resolved(&self, queue: Option<&String>) -> Result<Option<String>, ApiError> {
         let Some(queue) = queue else { return Ok(None) };
         self.local_server()?.resolve(queue).await.map(Some)
-    }
-
-    /// Sends a logged add again. As with bunqueue, a duplicate counts as a success.
-    async fn replay_logged(&self, system: QueueSystem, seq: u64) -> Outcome {
-        let id = read_core(self.local_server()?.broker(), move |core| {
-            let add = core.add_log.get(seq)?.scripted()?;
-            Some(qualified_id(&add.queue, add.job.as_deref().unwrap_or_default()))
-        });
-        let id = id.await?.ok_or_else(|| add_not_found(seq))?;
-        let jobs = JobSelection::Ids { ids: vec![id.clone()] };
-        let query =
-            QueueQuery::JobsPreview { action: Action::Replay, jobs, add: Some(seq), data_text: None, edited: None };
-        let Reply::JobsPreview(preview) = self.query_part(system, query).await? else { return Err(unexpected_reply()) };
-        if !preview.sample.is_empty() {
-            let message = "This add cannot be replayed because only part of it was kept.";
-            return Ok(refused(RefusalCode::PayloadNotKept, message.to_owned()));
-        }
-        let request = ReplayJob { id, data_text: None, edited: None, replaces: None, after_removal: None };
-        let result = self.replay_job(request, Some(&preview.plan)).await?;
-        Ok(if result.job_id.is_some() { ActionResult { ok: true, code: None, ..result } } else { result })
     }
 }

@@ -7,9 +7,7 @@ use crate::query::core_access::read_core;
 use crate::server::combine;
 use crate::server::merge::PerSource;
 use onceover_backend::QueueSystem::{self, Bunqueue};
-use onceover_explain::api::request::{
-    ConnectionRequest, JobSelection, KeyRef, KeySelection, NewAdd, QueueAction, QueueQuery, ReplayJob, Request,
-};
+use onceover_explain::api::request::{JobSelection, KeyRef, KeySelection, QueueAction, QueueQuery, Request};
 use onceover_explain::api::result::{Outcome, bad_request, refused};
 use onceover_explain::api::view::{
     Action, ActionResult, ApiError, ApiErrorCode, JobsPreview, KeysPreview, RefusalCode, Reply,
@@ -39,6 +37,7 @@ impl Inspector {
             | QueueAction::ResumeQueue { ref queue } => system_of(queue),
             QueueAction::CleanQueue(ref request) => system_of(&request.queue),
             QueueAction::SendAdd(ref add) => system_of(&add.queue),
+            QueueAction::ReplayFlow { seq } => self.local_server()?.system_of_add(seq).await?,
             QueueAction::RunSchedule(ref schedule) => system_of(&schedule.queue),
             QueueAction::RetryJob { ref id }
             | QueueAction::RemoveJob { ref id }
@@ -52,21 +51,15 @@ impl Inspector {
         self.change_part(system, action, plan).await
     }
 
-    pub(crate) async fn replay_job(&self, request: ReplayJob, plan: Option<&str>) -> Outcome {
-        self.writable_broker()?;
-        let QueueSystem::BullMq { database } = self.local_server()?.system_of_job(&request.id).await? else {
-            return Err(bad_request("at: must be a server address"));
-        };
-        let seq = self.local_server()?.database(database).await?.replayed_add(&request.id, plan).await;
-        self.add_to_database(database, Request::Connection(ConnectionRequest::ReplayJob(request)), plan, seq).await
-    }
-
     async fn change_part(&self, system: QueueSystem, action: QueueAction, plan: Option<&str>) -> Outcome {
         let QueueSystem::BullMq { database } = system else { return Box::pin(self.change_core(action, plan)).await };
         match action {
             QueueAction::SendAdd(ref add) => {
                 let origin = add.origin;
                 self.add_to_database(database, Request::QueueAction(action), plan, origin).await
+            }
+            QueueAction::ReplayFlow { seq } => {
+                self.add_to_database(database, Request::QueueAction(action), plan, Some(seq)).await
             }
             QueueAction::RunSchedule(_) => {
                 self.add_to_database(database, Request::QueueAction(action), plan, None).await
@@ -160,20 +153,8 @@ impl Inspector {
         Ok(systems.into_iter().map(|system| (system, jobs.clone())).collect())
     }
 
-    pub(crate) async fn preview_jobs(
-        &self,
-        action: Action,
-        jobs: JobSelection,
-        data_text: Option<String>,
-        edited: Option<Box<NewAdd>>,
-    ) -> Result<Reply, ApiError> {
-        let query = |jobs| QueueQuery::JobsPreview {
-            action,
-            jobs,
-            add: None,
-            data_text: data_text.clone(),
-            edited: edited.clone(),
-        };
+    pub(crate) async fn preview_jobs(&self, action: Action, jobs: JobSelection) -> Result<Reply, ApiError> {
+        let query = |jobs| QueueQuery::JobsPreview { action, jobs };
         // These two are applied to the queue of a row, whose ID needs no resolving.
         let parts = self.split_jobs(jobs, !matches!(action, Action::Drain | Action::Obliterate)).await?;
         if let [(system, jobs)] = &parts[..] {

@@ -1,7 +1,6 @@
 //! Sends each query to the part of the local server that has its queue, or to all parts, and merges their responses.
 
 use crate::Inspector;
-use crate::adds;
 use crate::admin::queues;
 use crate::admin::schedules;
 use crate::jobs::removed;
@@ -52,12 +51,12 @@ impl Inspector {
             QueueQuery::Why { queue: None, key } => return Box::pin(self.search_all(key)).await,
             QueueQuery::Why { queue: Some(queue), key } => return Box::pin(self.ask_namesakes(&queue, key)).await,
             QueueQuery::KeysPreview { keys } => return Box::pin(self.preview_keys(keys)).await,
-            QueueQuery::JobsPreview { action, jobs, add: None, data_text, edited } => {
-                return Box::pin(self.preview_jobs(action, jobs, data_text, edited)).await;
+            QueueQuery::JobsPreview { action, jobs } => {
+                return Box::pin(self.preview_jobs(action, jobs)).await;
             }
-            QueueQuery::Add { seq } | QueueQuery::JobsPreview { add: Some(seq), .. } => {
-                server.system_of_add(seq).await?
-            }
+            QueueQuery::Add { seq }
+            | QueueQuery::Draft { seq: Some(seq), .. }
+            | QueueQuery::ReplayFlowPreview { seq } => server.system_of_add(seq).await?,
             QueueQuery::Jobs(JobsQuery { queue: Some(ref queue), .. })
             | QueueQuery::Key { ref queue, .. }
             | QueueQuery::KeyHistory(KeyHistoryQuery { ref queue, .. })
@@ -67,6 +66,7 @@ impl Inspector {
             QueueQuery::RunSchedulePreview(ref schedule) => system_of(&schedule.queue),
             QueueQuery::DryRun(ref add) => system_of(&add.queue),
             QueueQuery::Job { ref id }
+            | QueueQuery::Draft { id: Some(ref id), .. }
             | QueueQuery::JobData { ref id, .. }
             | QueueQuery::Flow { ref id }
             | QueueQuery::RemoveFlowPreview { ref id } => server.system_of_job(id).await?,
@@ -75,6 +75,7 @@ impl Inspector {
             | QueueQuery::Alerts
             | QueueQuery::History(_)
             | QueueQuery::Hotspots(_)
+            | QueueQuery::Draft { .. }
             | QueueQuery::ReadAdd { .. } => Bunqueue,
         };
         self.query_part(system, query).await
@@ -244,7 +245,6 @@ fn complete(core: &CoreView<'_>, mut reply: Reply, revision: u64) -> Reply {
         Reply::Add(detail) => {
             let add = core.add_log.get(detail.row.seq).and_then(|entry| entry.scripted());
             (detail.revision, detail.row.replay_of) = (revision, add.and_then(|add| add.replay_of));
-            detail.can.extend(adds::flow::status(core.add_log, detail.row.seq));
         }
         Reply::Jobs(page) => {
             page.revision = revision;
@@ -254,7 +254,6 @@ fn complete(core: &CoreView<'_>, mut reply: Reply, revision: u64) -> Reply {
         }
         Reply::Job(detail) => {
             detail.revision = revision;
-            detail.can.extend(detail.add_seq.and_then(|seq| adds::flow::status(core.add_log, seq)));
         }
         Reply::Schedules(view) => schedules::add_last_runs(core.add_log, &mut view.rows),
         Reply::JobsPreview(preview) => preview.revision = revision,

@@ -9,7 +9,6 @@ import { askAboutOpenKey } from '../keys/keyActions.svelte';
 import { copyAsCode, replayMany } from '../lib/actions';
 import { supports } from '../lib/capabilities';
 import { ask } from '../lib/live.svelte';
-import { isBullMq } from '../lib/queueId';
 import { go, joinKey, watchPlace } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { connectedSystem } from '../lib/system';
@@ -51,9 +50,6 @@ async function showJob({ seq }: AddRow): Promise<void> {
   }
 }
 
-/** Only the local broker's add log can turn an add into a draft. */
-const FROM_LOG = { can: 'replay', hidden: () => !supports('addLog') } as const;
-
 export const ADD_ACTIONS: RowAction<AddRow>[] = [
   {
     id: 'replay',
@@ -75,8 +71,9 @@ export const ADD_ACTIONS: RowAction<AddRow>[] = [
   },
   replayFlowAction((row) => row.seq),
   {
-    ...FROM_LOG,
     id: 'replayMany',
+    can: 'replay',
+    hidden: () => !supports('addLog'),
     label: 'Replay multiple times…',
     icon: 'redo',
     key: 'Shift R',
@@ -85,21 +82,11 @@ export const ADD_ACTIONS: RowAction<AddRow>[] = [
     run: (row) => void replayMany(row.seq),
   },
   {
-    ...FROM_LOG,
     id: 'code',
     label: 'Copy as code…',
     icon: 'code',
     key: 'C',
-    hidden: (row) => !supports('addLog') || isBullMq(row.queue),
-    run: (row) => void copyAsCode(row.seq),
-  },
-  {
-    id: 'bullmqCode',
-    label: 'Copy as code…',
-    icon: 'code',
-    key: 'C',
-    hidden: (row) => connectedSystem(row.queue) !== 'bullmq',
-    run: (row) => void showAddAsCode(row),
+    run: (row) => void (connectedSystem(row.queue) === 'bullmq' ? showAddAsCode(row) : copyAsCode(row.seq)),
   },
   {
     id: 'whatif',

@@ -13,8 +13,8 @@ import type { Options } from './code';
 /** The program in the "Copy as code" dialog, or null while the dialog is closed. */
 export const remoteCode = connectionState<{ text: string | null }>({ text: null });
 
-export function showJobAsCode({ id, queue }: JobRow): Promise<void> {
-  return show(queue, () => readJob(id));
+export function showJobAsCode({ id, queue, removed }: JobRow): Promise<void> {
+  return show(queue, () => (removed ? readLoggedAdd(removed.seq) : readJob(id)));
 }
 
 export function showAddAsCode(row: AddRow): Promise<void> {

@@ -1,6 +1,7 @@
 <!-- @component Writes an add, predicts its decision and sends it. The draft is kept when the dialog closes. -->
 <script lang="ts">
   import { tick, untrack } from 'svelte';
+  import type { DryRun } from '../bindings/DryRun';
   import type { NewAdd } from '../bindings/NewAdd';
   import ActionButton from '../components/ActionButton.svelte';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
@@ -11,21 +12,20 @@
   import Segmented from '../controls/Segmented.svelte';
   import { jobChange, previewJobChange } from '../jobs/jobChanges';
   import { unblocking } from '../keys/unblock.svelte';
-  import { runConfirmed, type Perform } from '../lib/actions';
+  import { runConfirmed, said, type Perform } from '../lib/actions';
   import { beginAt } from '../lib/beginAt';
   import { supports } from '../lib/capabilities';
-  import { composer, type ComposerTab, type Predicted } from '../lib/composer.svelte';
+  import { composer, type ComposerTab } from '../lib/composer.svelte';
   import { count, plural } from '../lib/format';
   import { ask, live } from '../lib/live.svelte';
   import { mayChange } from '../lib/places.svelte';
   import { isBullMq } from '../lib/queueId';
   import { currentTarget } from '../lib/route.svelte';
-  import { toasts } from '../lib/toasts.svelte';
+  import { connectedSystem } from '../lib/system';
   import CodeTab from './CodeTab.svelte';
   import JobForm from './JobForm.svelte';
   import JsonTab from './JsonTab.svelte';
   import Prediction from './Prediction.svelte';
-  import { editedOptions, editedPayload } from './replay';
   import RunPill from './RunPill.svelte';
   import SeriesFields from './SeriesFields.svelte';
 
@@ -36,9 +36,10 @@
   ];
   /** A series of more adds than this needs a confirmation. */
   const CONFIRM_ABOVE = 100;
+  /** The plan of an add that deletes nothing, which is all that may be sent without a prediction. */
+  const NO_LOSSES = 'none';
   /** Fits the form and the longest prediction. A fixed height keeps the buttons in place when the prediction arrives. */
   const HEIGHT_PX = 740;
-  const STORED_HEIGHT_PX = 660;
 
   const target = currentTarget();
   let isConfirming = $state(false);
@@ -47,16 +48,22 @@
   let body = $state<HTMLElement>();
   let prediction = $state<{
     confirm: (add: NewAdd, ready?: () => Promise<boolean>) => Promise<boolean>;
-    refresh: (add: NewAdd, replan?: boolean) => Promise<unknown>;
+    refresh: (add: NewAdd) => Promise<unknown>;
   }>();
 
   /** Where no job can be added, the dialog only generates code. */
   const canSend = $derived(supports('addJobs') && !live.readOnly);
-  const { isReplay, stored } = $derived(composer);
+  const { isReplay, original } = $derived(composer);
   const isSeries = $derived(composer.times > 1 && supports('loadRuns', composer.draft.queue));
+  /** The tab edits an Onceover command, whose defaults would replace the original options of another server. */
+  const hasJsonTab = $derived(
+    canSend &&
+      !isBullMq(composer.draft.queue) &&
+      (!isReplay || (connectedSystem(composer.draft.queue) ?? 'onceover') === 'onceover'),
+  );
   const problem = $derived(Object.values(composer.problems)[0]);
   const title = $derived(!canSend ? 'Generate code to add a job' : isReplay ? 'Replay add' : 'Add job');
-  const { blockingKey, blockingJob, isSafeToUnblock } = $derived<Partial<Predicted>>(
+  const { blockingKey, blockingJob, isSafeToUnblock } = $derived<Partial<DryRun>>(
     (isReplay && !isSeries && !problem && composer.dry) || {},
   );
   /** What has to happen before the replay can create a job. */
@@ -87,67 +94,50 @@
 
   async function startRun(send: Perform): Promise<void> {
     const { times, gapMs, connections } = composer;
-    const add = $state.snapshot(composer.draft);
+    const add = composer.request;
     if (!(await prediction?.confirm(add, mayChange))) return;
     const started = await send({ type: 'startRun', add, times, gapMs, connections }, 'ok');
     if (started?.ok) composer.follow(true);
   }
 
   async function sendAsPredicted(send: Perform, anyway: boolean): Promise<void> {
-    const add = $state.snapshot(composer.draft);
+    const add = composer.request;
     // The confirmation of a way out asks for write access itself.
     if (!(await prediction?.confirm(add, wayOut && !anyway ? undefined : mayChange))) return;
-    if (anyway || !wayOut) await sendOnce(send, add, { anyway });
+    const plan = composer.dry?.plan;
+    const replay = (next: Perform) => sendUnblocked(next, plan);
+    if (anyway || !wayOut) await sendOnce(send, add, plan);
     else if (blockingJob) {
-      // The job may have the only copy of a large payload.
-      await composer.takeData();
-      previewJobChange('remove', blockingJob, undefined, (next) => sendUnblocked(next, true));
+      previewJobChange('remove', blockingJob, undefined, replay);
     } else if (blockingKey) {
       const release = await ask({ type: 'releasePreview', queue: blockingKey.queue, key: blockingKey.key });
-      Object.assign(unblocking, { what: 'release', release, replay: sendUnblocked });
+      Object.assign(unblocking, { what: 'release', release, replay });
     }
   }
 
   /** If the add is still blocked, for example by a key as well as a job ID, the dialog stays open with the next way out. */
-  async function sendUnblocked(send: Perform, afterRemoval?: boolean): Promise<void> {
-    const add = $state.snapshot(composer.draft);
-    if (!stored) await prediction?.refresh(add);
-    if (stored || !wayOut) await sendOnce(send, add, { afterRemoval });
+  async function sendUnblocked(send: Perform, plan: string | undefined): Promise<void> {
+    const add = composer.request;
+    await prediction?.refresh(add);
+    if (!wayOut) await sendOnce(send, add, plan);
   }
 
-  function askToReplace(replaces: string): void {
-    const replay = (send: Perform) => sendOnce(send, $state.snapshot(composer.draft), { replaces });
-    Object.assign(unblocking, { what: 'replace', job: replaces, replay });
+  async function askToReplace(job: string): Promise<void> {
+    const add = { ...composer.request, replace: true };
+    const { replaces, plan, why } = await ask({ type: 'dryRun', ...add });
+    if (replaces !== job) throw new Error(`The job cannot be replaced. ${why}`);
+    if (composer.open)
+      Object.assign(unblocking, { what: 'replace', job, replay: (send: Perform) => sendOnce(send, add, plan) });
   }
 
-  /** `replaces` is the ID of the only job that the add may delete. After a refusal, the edited payload stays in the dialog. */
-  async function sendOnce(
-    send: Perform,
-    add: NewAdd,
-    { anyway, replaces, afterRemoval }: { anyway?: boolean; replaces?: string; afterRemoval?: boolean },
-  ): Promise<void> {
+  /** After a refusal, the edited payload stays in the dialog. */
+  async function sendOnce(send: Perform, add: NewAdd, plan = NO_LOSSES): Promise<void> {
     const { edition } = composer;
-    const result = await (stored
-      ? send(
-          {
-            type: 'replayJob',
-            id: stored.id,
-            dataText: editedPayload(stored) ?? null,
-            edited: editedOptions(stored),
-            plan: stored.preview.plan,
-            replaces,
-            afterRemoval,
-          },
-          'notPossible',
-        )
-      : send({ type: 'sendAdd', ...add, ...(replaces && { replace: true, plan: replaces }) }));
-    // A stored replay that creates no job is reported as refused, even if that was predicted.
-    const isExpected = !!stored && !!result?.jobId && (anyway || composer.dry?.chip === 'held');
-    if (stored && result?.code === 'notPossible') toasts[isExpected ? 'done' : 'error'](result.message);
+    const result = await send({ type: 'sendAdd', ...add, plan });
     if (edition !== composer.edition) return;
-    if (result?.ok || isExpected) await close();
-    // The refusal is the error to show. If this preview fails too, the next attempt reports why.
-    else if (stored) await prediction?.refresh(add, true).catch(() => null);
+    if (result?.ok) await close();
+    // The refusal is the error to show. If this prediction fails too, the next one reports why.
+    else await prediction?.refresh(composer.request).catch(() => null);
   }
 
   /** Closes any confirmation first, so that the focus returns through this dialog to where it came from. */
@@ -162,7 +152,7 @@
     if (!(event.target instanceof Node) || !body?.closest('[role="dialog"]')?.contains(event.target)) return;
     event.preventDefault();
     event.stopPropagation();
-    if (!event.repeat && !stored?.preview.note) void submit();
+    if (!event.repeat && !(isReplay && composer.dry?.warning)) void submit();
   }
 </script>
 
@@ -173,17 +163,15 @@
   {title}
   testid="composer"
   width={isReplay ? 700 : 620}
-  height={stored ? STORED_HEIGHT_PX : canSend ? HEIGHT_PX : undefined}
-  hasEdits={isReplay && (composer.draft.dataText !== composer.originalText || !!(stored && editedOptions(stored)))}
+  height={canSend ? HEIGHT_PX : undefined}
+  hasEdits={isReplay && JSON.stringify(composer.request) !== JSON.stringify(original?.add)}
   {focus}
 >
-  <div class="views" hidden={!!stored}>
+  <div class="views">
     <Segmented
       label="Editor view"
       testid="composer.tab"
-      options={TABS.filter(
-        ({ value }) => value !== 'json' || composer.tab === 'json' || (canSend && !isBullMq(composer.draft.queue)),
-      )}
+      options={TABS.filter(({ value }) => value !== 'json' || composer.tab === 'json' || hasJsonTab)}
       bind:value={composer.tab}
     />
   </div>
@@ -217,7 +205,7 @@
           class="btn primary"
           type="button"
           data-testid="replay.replace"
-          onclick={() => askToReplace(replaceable)}>Replace the job…</button
+          onclick={() => said(askToReplace(replaceable))}>Replace the job…</button
         >{/if}
       <ActionButton
         kind={!wayOut || isSafeToUnblock ? 'primary' : undefined}

@@ -12,7 +12,6 @@
   import { queueLabel } from '../lib/queueId';
   import { setSetting, settings } from '../lib/settings.svelte';
   import { codeTarget, connectedSystem } from '../lib/system';
-  import LoadPayload from './LoadPayload.svelte';
 
   const system = $derived(connectedSystem(composer.draft.queue) ?? 'onceover');
   const languages = $derived(languagesOf(system));
@@ -45,12 +44,18 @@
 </Tabs.Root>
 {#if composer.draft.dataText === null}
   <p class="hstack t2">
-    The payload ({bytes(composer.originBytes)}) is not included.
-    <LoadPayload label="Include payload" />
+    The payload ({bytes(composer.original?.dataBytes ?? 0)}) is not included.
+    <button class="btn small" type="button" data-testid="composer.takeData" onclick={() => composer.takeData()}
+      >Include payload</button
+    >
   </p>
 {/if}
 {#if code.error}<p class="bad">{code.error}</p>
 {:else}
   <CodeBlock text={code.text} {language} testid="composer.code" height={228} />
-  <p class="sub">Default options are omitted. Secrets in the payload are not masked.</p>
+  <p class="sub">
+    {composer.isReplay && system !== 'onceover'
+      ? 'Only the options of the form are included.'
+      : 'Default options are omitted.'} Secrets in the payload are not masked.
+  </p>
 {/if}

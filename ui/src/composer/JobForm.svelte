@@ -5,15 +5,12 @@
   import type { Choice } from '../controls/choice';
   import Select from '../controls/Select.svelte';
   import { composer } from '../lib/composer.svelte';
-  import { bytes, visible } from '../lib/format';
-  import { queueLabel } from '../lib/queueId';
-  import { plainId } from '../lib/route.svelte';
+  import { bytes } from '../lib/format';
   import { connectedSystem } from '../lib/system';
   import CheckField from './CheckField.svelte';
   import DurationField from './DurationField.svelte';
   import Field from './Field.svelte';
-  import { formatJson, payloadError } from './formatJson';
-  import LoadPayload from './LoadPayload.svelte';
+  import { formatJson } from './formatJson';
   import MoreOptions from './MoreOptions.svelte';
   import { accepts, optionsSetIn, type AddOption } from './options';
   import QueueField from './QueueField.svelte';
@@ -26,9 +23,7 @@
     { value: 'extendReplace', label: 'Extend + replace', extend: true, replace: true },
   ];
 
-  const { draft: add, stored } = $derived(composer);
-  /** The job that supplies a stored replay's options, if the server did not record the add's own. */
-  const source = $derived(stored?.preview.sample[0]);
+  const add = $derived(composer.draft);
   // An unsupported option that came with the draft stays visible, so that it can be removed.
   const preset = untrack(() => optionsSetIn(add));
   const shows = (option: AddOption): boolean =>
@@ -49,14 +44,6 @@
     Object.assign(add, { extend, replace });
   }
 
-  /** The prediction of a stored replay does not parse its payload. */
-  function setPayload(text: string): void {
-    add.dataText = text;
-    const error = stored && text !== stored.text && payloadError(text);
-    if (error) composer.problems.data = error;
-    else delete composer.problems.data;
-  }
-
   /** The key that was typed before the hash took its place. */
   let typedKey: string | null = null;
 
@@ -68,8 +55,7 @@
 </script>
 
 <div class="row">
-  {#if stored}<TextField label="Queue" name="queue" value={queueLabel(add.queue)} disabled onchange={() => {}} />
-  {:else}<QueueField />{/if}
+  <QueueField />
   <TextField
     label="Job name"
     name="name"
@@ -103,13 +89,20 @@
   {#if add.dataText === null}
     <p class="card card-row hstack">
       <span class="t2 grow" data-testid="composer.untouched">
-        Original payload of add #{add.origin} ({bytes(composer.originBytes)})
+        Original payload ({bytes(composer.original?.dataBytes ?? 0)})
       </span>
-      <LoadPayload label="Edit payload" />
+      <button class="btn small" type="button" data-testid="composer.takeData" onclick={() => composer.takeData()}
+        >Edit payload</button
+      >
     </p>
   {:else}
     <div class="editor">
-      <JsonEditor bind:value={() => add.dataText ?? '', setPayload} label="Payload" testid="composer.data" fills />
+      <JsonEditor
+        bind:value={() => add.dataText ?? '', (text) => (add.dataText = text)}
+        label="Payload"
+        testid="composer.data"
+        fills
+      />
     </div>
   {/if}
 </Field>
@@ -180,20 +173,10 @@
   </div>
 {/if}
 
-{#if stored}
-  <div class="row delay">
-    <DurationField
-      label="Delay"
-      name="delay"
-      value={add.delayMs}
-      placeholder="none"
-      onchange={(ms) => (add.delayMs = ms)}
-    />
-    <p class="t2" data-testid="composer.source">
-      All other options are those of {#if source}job <code>{visible(plainId(source.id))}</code>{:else}the original add{/if}.
-    </p>
-  </div>
-{:else}<MoreOptions {shows} {preset} />{/if}
+<MoreOptions {shows} {preset} />
+{#if composer.isReplay}<p class="sub" data-testid="composer.source">
+    Options that you do not change stay as they were, even if the form cannot show them.
+  </p>{/if}
 
 <style>
   .row {
@@ -201,13 +184,6 @@
     grid-auto-columns: minmax(0, 1fr);
     grid-auto-flow: column;
     gap: var(--s2);
-  }
-  .delay {
-    grid-template-columns: 1fr 2fr;
-    align-items: end;
-  }
-  .delay p {
-    padding-bottom: 6px;
   }
   .editor {
     display: flex;

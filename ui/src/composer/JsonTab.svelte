@@ -45,9 +45,7 @@
 </script>
 
 {#if composer.draft.dataText === null}
-  <p class="t2">
-    The payload of add #{composer.draft.origin} is not shown here. It is sent unchanged unless you edit it on the Form tab.
-  </p>
+  <p class="t2">The original payload is not shown here. It is sent unchanged unless you edit it on the Form tab.</p>
 {/if}
 <JsonEditor bind:value={() => text, typed} label="Command JSON" testid="composer.json" />
 {#if ignored.length > 0}

@@ -1,26 +1,16 @@
 <!-- @component Predicts the decision for the draft. It is refreshed while the dialog is open, because keys expire. -->
 <script lang="ts">
-  import type { Chip } from '../bindings/Chip';
+  import { untrack } from 'svelte';
+  import type { DryRun } from '../bindings/DryRun';
   import type { NewAdd } from '../bindings/NewAdd';
   import Icon from '../components/Icon.svelte';
   import Sentence from '../components/Sentence.svelte';
-  import { composer, type Predicted } from '../lib/composer.svelte';
+  import { composer } from '../lib/composer.svelte';
   import { capitalized } from '../lib/format';
   import { ask, live } from '../lib/live.svelte';
   import { route } from '../lib/route.svelte';
   import { CHIPS } from '../lib/words';
-  import { editedOptions, editedPayload, predictionOf, previewReplay } from './replay';
 
-  const HEADLINES: Record<Chip, string> = {
-    created: 'This add will create a job.',
-    returned: 'This add will be deduplicated.',
-    extended: 'This add will be deduplicated, and the TTL will be reset.',
-    replaced: 'This add will replace a job.',
-    moved: 'This add will create a job and take over the key.',
-    held: 'This add will be deferred.',
-    rejected: 'This add will be rejected.',
-    unknown: 'The result of this add is unknown.',
-  };
   const DEBOUNCE_MS = 150;
   /** A remote prediction sends commands to the server, so it is refreshed less often. */
   const REFRESH_MS = route.place.at ? 5_000 : 1_000;
@@ -40,13 +30,19 @@
   const problem = $derived(Object.values(composer.problems)[0]);
   const dry = $derived(composer.draft.queue === '' ? null : composer.dry);
 
-  const isDuplicate = ({ chip, uncertain }: Predicted) => !uncertain && (chip === 'returned' || chip === 'extended');
+  const isDuplicate = ({ chip }: DryRun) => chip === 'returned' || chip === 'extended';
 
-  const isBlocked = (predicted: Predicted | null) => !!(predicted?.blockingKey || predicted?.blockingJob);
+  const isBlocked = (predicted: DryRun | null) => !!(predicted?.blockingKey || predicted?.blockingJob);
 
   function schedule(delayMs: number): void {
     clearTimeout(timer);
     if (isMounted) timer = setTimeout(() => void predict(), delayMs);
+  }
+
+  /** On a connection, a replay is predicted again only after an edit and before it is sent, because that searches the whole queue. */
+  function scheduleNext(lastTookMs: number): void {
+    if (isStale) schedule(DEBOUNCE_MS);
+    else if (error || !composer.isReplay || !route.place.at) schedule(Math.max(REFRESH_MS, lastTookMs * PAUSE_FACTOR));
   }
 
   async function predict(): Promise<void> {
@@ -58,60 +54,44 @@
       return;
     }
     isBusy = true;
-    const { edition } = composer;
     const changesBefore = changes;
     const startedAt = performance.now();
     try {
-      const add = $state.snapshot(composer.draft);
-      const result = await (composer.stored ? refresh(add, true) : ask({ type: 'dryRun', ...add }));
-      if (edition === composer.edition) composer.dry = result;
+      await refresh(composer.request);
       error = '';
     } catch (reason) {
       error = reason instanceof Error ? reason.message : String(reason);
     }
     isBusy = false;
     isStale = changes !== changesBefore;
-    if (composer.stored) {
-      // A new plan counts as a change, but needs no further one.
-      isStale = !error && needsPlan();
-      if (isStale || (error && changes !== changesBefore)) schedule(DEBOUNCE_MS);
-    } else schedule(isStale ? DEBOUNCE_MS : Math.max(REFRESH_MS, (performance.now() - startedAt) * PAUSE_FACTOR));
+    scheduleNext(performance.now() - startedAt);
   }
 
-  function needsPlan(): boolean {
-    const { stored } = composer;
-    return !!stored && JSON.stringify(editedOptions(stored)) !== stored.previewed;
-  }
-
-  /** Predicts again now. With `replan`, a stored replay also gets a new plan, because a plan can be sent only once. */
-  export async function refresh(add: NewAdd, replan = false): Promise<Predicted | null> {
-    const { stored } = composer;
-    const edited = stored ? editedOptions(stored) : undefined;
+  /** Predicts again now. */
+  export async function refresh(add: NewAdd): Promise<DryRun | null> {
     const { edition } = composer;
-    const found = await (stored
-      ? previewReplay(stored, editedPayload(stored), edited)
-      : ask({ type: 'dryRun', ...add }));
+    const found = await ask({ type: 'dryRun', ...add });
     if (!isMounted || edition !== composer.edition) return null;
-    if (stored && replan && 'plan' in found)
-      composer.stored = { ...stored, preview: found, previewed: JSON.stringify(edited) };
-    return (composer.dry = 'plan' in found ? predictionOf(found) : found);
+    return (composer.dry = found);
   }
 
   /**
    * Returns whether `add`, a copy of the draft, may be sent. It may not if it is shown as a duplicate and is no longer one, if it
-   * replaces a job that has not been shown, or if it is a replay that has become blocked. `ready` can wait for the user, so the check follows it.
+   * has a warning that has not been shown, or if it is a replay that has become blocked. `ready` can wait for the user, so the check follows it.
    */
   export async function confirm(add: NewAdd, ready?: () => Promise<boolean>): Promise<boolean> {
     wasWithheld = false;
     const shown = isStale || !isCertain ? null : dry;
-    const [wasDuplicate, wasBlocked, namedJob] = [shown && isDuplicate(shown), isBlocked(dry), dry?.replaces];
+    const wasDuplicate = shown && isDuplicate(shown);
+    const before = dry;
     // The user has seen that there is no prediction.
     if (error && !isStale) return true;
     if (ready && !(await ready())) return false;
     const latest = await refresh(add);
     if (!latest) return false;
-    wasWithheld = wasDuplicate ? !isDuplicate(latest) : !!latest.replaces && latest.replaces !== namedJob;
-    wasWithheld ||= composer.isReplay && !wasBlocked && isBlocked(latest);
+    wasWithheld = !!wasDuplicate && !isDuplicate(latest);
+    wasWithheld ||= !!latest.warning && (latest.warning !== before?.warning || latest.plan !== before.plan);
+    wasWithheld ||= composer.isReplay && !isBlocked(before) && isBlocked(latest);
     return !wasWithheld;
   }
 
@@ -119,21 +99,21 @@
     void [composer.edition, ...Object.values(composer.draft)];
     changes += 1;
     wasWithheld = false;
-    // Each preview of a stored replay reads its payload and keeps a plan, so only edited options get a new one.
-    const isDue = !composer.stored || needsPlan();
-    isStale = isDue;
-    if (isDue) schedule(DEBOUNCE_MS);
-    else error = '';
+    untrack(() => {
+      // A replay opens with its prediction.
+      isStale = changes > 1 || !composer.isReplay || !composer.dry;
+      scheduleNext(0);
+    });
   });
   $effect(() => () => {
     isMounted = false;
     clearTimeout(timer);
   });
 
-  const isCertain = $derived(!problem && !error && dry !== null && !dry.uncertain);
+  const isCertain = $derived(!problem && !error && dry !== null);
   const word = $derived(dry && isCertain ? CHIPS[dry.chip] : null);
   const tone = $derived(problem ? 'danger' : dry?.warn && word?.color === 'ok' ? 'warn' : (word?.color ?? 'gray'));
-  const notes = $derived([...(problem || error ? [] : (dry?.notes ?? [])), ...composer.notes]);
+  const notes = $derived([...(problem || error ? [] : (dry?.notes ?? [])), ...(composer.original?.notes ?? [])]);
 </script>
 
 <!-- svelte-ignore a11y_no_noninteractive_tabindex (it can scroll, so the keyboard must reach it) -->
@@ -156,10 +136,11 @@
       <p class="t2" role="alert"><Sentence text={live.connected ? error : 'The server is not connected.'} /></p>
     {:else if dry}
       <div data-testid="composer.why">
-        <p><b><Sentence text={dry.headline ?? HEADLINES[dry.chip]} /></b></p>
+        <p><b><Sentence text={dry.headline ?? 'This add will be rejected.'} /></b></p>
         <p class="t2"><Sentence text={dry.reason} /></p>
       </div>
-      {#each dry.facts ?? [] as fact (fact.label)}
+      {#if dry.warning}<p class="warn" data-testid="replay.warning"><Sentence text={dry.warning} /></p>{/if}
+      {#each dry.facts as fact (fact.label)}
         <p class="detail {fact.warn ? 'warn' : 't2'}">
           <b>{capitalized(fact.label)}.</b>
           <Sentence text={fact.text} />
@@ -168,9 +149,6 @@
     {:else}
       <p class="t2">{composer.draft.queue ? 'Checking…' : 'Enter a queue name to see what this add will do.'}</p>
     {/if}
-    {#if composer.stored?.preview.note}<p class="warn" data-testid="replay.warning">
-        <Sentence text={composer.stored.preview.note} />
-      </p>{/if}
     {#each notes as note, index (index)}<p class="detail t2" data-testid="composer.note">
         <Sentence text={note} />
       </p>{/each}

@@ -1,7 +1,7 @@
-<!-- @component Another payload for a job that has not started. What will change is shown line by line before it is saved; a job
+<!-- @component Another payload for a job that has not started or has failed. What will change is shown line by line before it is saved; a job
   that started or changed meanwhile stays as it is. -->
 <script lang="ts">
-  import { untrack } from 'svelte';
+  import { onDestroy, untrack } from 'svelte';
   import type { JobDetail } from '../bindings/JobDetail';
   import Diff from '../components/Diff.svelte';
   import JsonEditor from '../components/JsonEditor.svelte';
@@ -9,13 +9,16 @@
   import { runConfirmed } from '../lib/actions';
   import { ask, live } from '../lib/live.svelte';
   import { currentTarget } from '../lib/route.svelte';
+  import { keepEdit, takeEdit } from './unsavedEdits';
 
   let { job, ondone }: { job: JobDetail; ondone: () => void } = $props();
 
+  const target = currentTarget();
+  const resumed = untrack(() => takeEdit(target, job.row.id));
   /** The job as it was when the editor opened: what is saved is compared with that. */
-  const seen = untrack(() => ({ id: job.row.id, generation: job.generation, dataMark: job.dataMark }));
-  let before = $state<string | null>(null);
-  let text = $state('');
+  const seen = resumed?.seen ?? untrack(() => ({ id: job.row.id, generation: job.generation, dataMark: job.dataMark }));
+  let before = $state(resumed?.before ?? null);
+  let text = $state(resumed?.text ?? '');
   let error = $state<string | null>(null);
   let reviewing = $state(false);
   let busy = $state(false);
@@ -32,12 +35,21 @@
     editor?.focus();
   });
 
+  let isClosed = false;
+  onDestroy(() => {
+    if (isClosed || before === null || text === before) return;
+    const edit = { seen, before, text };
+    // The toast cannot be added while this component is being removed.
+    queueMicrotask(() => keepEdit(target, edit));
+  });
+
   function close() {
+    isClosed = true;
     editor?.closest<HTMLElement>('.drawer')?.focus();
     ondone();
   }
 
-  void load();
+  if (!resumed) void load();
 
   async function load() {
     try {
@@ -66,7 +78,7 @@
   {:else}
     {#if can && !can.allowed}<p class="warn" role="status">{can.reason}</p>
     {:else if stale}<p class="warn" role="status">
-        Cannot save: the job changed while you were editing. Reopen the editor.
+        Cannot save: the job changed while you were editing. Copy your changes, cancel, and edit the job again.
       </p>
     {/if}
     {#if reviewing}

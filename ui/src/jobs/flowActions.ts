@@ -46,5 +46,5 @@ export function replayFlowAction<Row>(addSeq: (row: Row) => Promise<number | nul
     };
   };
   const id = 'replayFlow';
-  return { id, label: 'Replay flow…', icon: 'plus', changes: true, can: id, needs: 'addLog', onlyIfListed: true, run };
+  return { id, label: 'Replay flow…', icon: 'plus', changes: true, can: id, needs: 'replay', onlyIfListed: true, run };
 }

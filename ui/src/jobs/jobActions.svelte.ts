@@ -4,8 +4,8 @@ import type { JobRow } from '../bindings/JobRow';
 import type { JobSelection } from '../bindings/JobSelection';
 import type { JobState } from '../bindings/JobState';
 import { showJobAsCode } from '../code/remoteAdd.svelte';
-import { replayAdd, replayJob } from '../composer/replay';
 import { said } from '../lib/actions';
+import { openReplay } from '../lib/composer.svelte';
 import { listFilter } from '../lib/listFilter';
 import { ask, live } from '../lib/live.svelte';
 import { isBullMq } from '../lib/queueId';
@@ -72,8 +72,10 @@ function many(action: Action, label: (count: string) => string): NonNullable<Row
   };
 }
 
+const addOf = ({ id, removed }: JobRow) => (removed ? { seq: removed.seq } : { id });
+
 /** The actions that need only a job's record in the add log. */
-const ON_REMOVED = ['replay', 'replayFlow', 'adds'];
+const ON_REMOVED = ['replay', 'replayFlow', 'code', 'adds'];
 
 const ACTIONS: RowAction<JobRow>[] = [
   {
@@ -112,15 +114,17 @@ const ACTIONS: RowAction<JobRow>[] = [
     changes: true,
     can: 'replay',
     needs: 'replay',
-    run: (row) => (row.removed ? replayAdd({ seq: row.removed.seq, queue: row.queue }) : void said(replayJob(row))),
+    run: (row) => void said(openReplay(addOf(row), { ready: !!row.removed })),
   },
   replayFlowAction(async (row) => row.removed?.seq ?? (await ask({ type: 'job', id: row.id })).addSeq),
   {
     id: 'code',
     label: 'Copy as code…',
     icon: 'code',
-    hidden: (row) => connectedSystem(row.queue) !== 'bullmq',
-    run: (row) => void showJobAsCode(row),
+    run: (row) =>
+      void (connectedSystem(row.queue) === 'bullmq'
+        ? showJobAsCode(row)
+        : said(openReplay(addOf(row), { tab: 'code' }))),
   },
   {
     id: 'key',

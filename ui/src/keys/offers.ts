@@ -83,7 +83,7 @@ const REPLAY_LOST: Offer = {
   id: 'replayLost',
   label: 'Replay…',
   changes: true,
-  run: (row) => void withLost(row, (seq) => replayAdd({ seq, queue: row.queue })),
+  run: (row) => void withLost(row, (seq) => replayAdd({ seq })),
 };
 const DIAGNOSTICS: Offer = {
   id: 'diagnostics',

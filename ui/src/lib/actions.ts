@@ -2,7 +2,7 @@
 import type { ActionResult } from '../bindings/ActionResult';
 import type { RefusalCode } from '../bindings/RefusalCode';
 import type { ActionRequest } from '../platform';
-import { openLogged } from './composer.svelte';
+import { openReplay } from './composer.svelte';
 import type { HarmlessRequest } from './harmless';
 import { showLeftAlone } from './leftAlone.svelte';
 import { actUnchecked, live, SWITCHED } from './live.svelte';
@@ -70,12 +70,12 @@ export const resultText = ({ message, detail }: ActionResult): string => (detail
 
 /** Opens the composer with a logged add that is to be sent many times. */
 export function replayMany(seq: number): Promise<void> {
-  return said(openLogged(seq, { times: 100 }));
+  return said(openReplay({ seq }, { times: 100 }));
 }
 
 /** Opens the composer where a logged add stands as a program of each client. */
 export function copyAsCode(seq: number): Promise<void> {
-  return said(openLogged(seq, { tab: 'code' }));
+  return said(openReplay({ seq }, { tab: 'code' }));
 }
 
 /** Says what went wrong instead of failing. */

@@ -1,35 +1,19 @@
 // The composer's state: the add being written, how often it is to be sent, the run that sends it, and whether its sheet is
 // open. The draft survives closing the sheet, and a run the window.
-import type { AddRow } from '../bindings/AddRow';
 import type { DraftView } from '../bindings/DraftView';
 import type { DryRun } from '../bindings/DryRun';
-import type { JobsPreview } from '../bindings/JobsPreview';
 import type { NewAdd } from '../bindings/NewAdd';
 import type { RunProgress } from '../bindings/RunProgress';
-import type { Trial } from '../bindings/Trial';
+import { formatJson } from '../composer/formatJson';
 import { blankAdd } from './blankAdd';
 import { ask } from './live.svelte';
+import { isBullMq } from './queueId';
 import { toasts } from './toasts.svelte';
 import { currentTarget, goAt, LOCAL, onSwitch } from './route.svelte';
 
 export { blankAdd };
 
 export type ComposerTab = 'form' | 'json' | 'code';
-export type Predicted = Pick<DryRun, 'chip' | 'why' | 'reason'> & Partial<DryRun>;
-
-/** A replay whose options the server keeps, including those that the form does not have. */
-export interface StoredReplay {
-  /** The job that the add created or returned. */
-  id: string;
-  /** The add, unless the replay starts from the job. */
-  add?: AddRow;
-  /** The original payload. */
-  text: string;
-  /** The plan to confirm, with its warning. Only edited options or a refusal replace it. */
-  preview: JobsPreview;
-  /** The edited options that the plan is for, as JSON. */
-  previewed?: string | undefined;
-}
 
 /** Payloads up to this size are written into the form at once; larger ones when somebody wants to edit them. Bytes. */
 const TEXT_AT_ONCE_BYTES = 64 * 1024;
@@ -41,17 +25,12 @@ class Composer {
   ready = false;
   tab = $state<ComposerTab>('form');
   draft = $state<NewAdd>(blankAdd());
-  stored = $state.raw<StoredReplay | null>(null);
-  /** The draft's payload before any edits. */
-  originalText = $state<string | null>(null);
-  /** What is different when the draft's origin is sent again. */
-  notes = $state.raw<string[]>([]);
-  /** Size of the origin's payload. */
-  originBytes = $state(0);
+  /** The add that a replay starts from. */
+  original = $state.raw<DraftView | null>(null);
   /** Fields whose text says nothing that can be sent, by name, with what is wrong. */
   problems = $state<Record<string, string>>({});
   /** What would become of the draft now; null while that is not known. */
-  dry = $state.raw<Predicted | null>(null);
+  dry = $state.raw<DryRun | null>(null);
   /** Counts the drafts, so that fields forget the text of the one before. */
   edition = $state(0);
   /** Resolves once the draft has what was typed in the JSON tab, which the host parses. */
@@ -68,7 +47,18 @@ class Composer {
   }
 
   get isReplay(): boolean {
-    return this.draft.origin !== null || this.stored !== null;
+    return this.original !== null;
+  }
+
+  /** The draft as it is sent. An unedited payload is left out, so that the server sends its exact bytes. */
+  get request(): NewAdd {
+    const add = $state.snapshot(this.draft);
+    const { original } = this;
+    if (!original) return add;
+    const dataText = add.dataText ?? original.dataText;
+    // Another library cannot use the original request.
+    if (isBullMq(add.queue) !== isBullMq(original.add.queue)) return { ...add, source: undefined, dataText };
+    return { ...add, source: original.add.source, dataText: dataText === original.dataText ? null : dataText };
   }
 
   /** Whether the end of the run is still to be told. */
@@ -77,10 +67,7 @@ class Composer {
 
   set(draft: NewAdd): void {
     this.draft = draft;
-    this.originalText = draft.dataText;
-    this.stored = null;
-    this.notes = [];
-    this.originBytes = 0;
+    this.original = null;
     this.renew();
     this.times = 1;
     this.gapMs = 0;
@@ -94,21 +81,9 @@ class Composer {
     this.edition += 1;
   }
 
-  setDraft(view: DraftView): void {
-    this.set(view.add);
-    this.notes = view.notes;
-    this.originBytes = view.dataBytes;
-  }
-
-  /** Takes the origin's payload into the draft, to be changed. */
-  async takeData(): Promise<void> {
-    const { origin, dataText } = this.draft;
-    if (origin === null || dataText !== null) return;
-    const edition = this.edition;
-    const data = await ask({ type: 'addData', seq: origin, plain: false });
-    if (edition !== this.edition || !data.complete) return;
-    this.originalText = data.text;
-    this.draft.dataText ??= data.text;
+  /** Puts the original payload into the draft, to be edited. */
+  takeData(): void {
+    this.draft.dataText ??= this.original?.dataText ?? '';
   }
 
   /** Follows a run until its end, wherever the user goes meanwhile. */
@@ -154,48 +129,36 @@ onSwitch(() => {
   composer.set(blankAdd());
 });
 
-/**
- * Opens the composer. Without `draft`, it continues the previous draft, unless that was a replay.
- * `origin` is the logged add it was made from, whose payload stands when the draft has no `dataText` of its own.
- */
-export function openComposer(draft?: Partial<NewAdd>, origin: number | null = null): void {
-  if (draft) composer.set({ ...blankAdd(), dataText: origin === null ? '' : null, ...draft, origin });
+/** Opens the composer. Without `draft`, it continues the previous draft, unless that was a replay. */
+export function openComposer(draft?: Partial<NewAdd>): void {
+  if (draft) composer.set({ ...blankAdd(), dataText: '', ...draft });
   else if (composer.isReplay) composer.set(blankAdd());
   composer.tab = 'form';
   composer.ready = false;
   composer.open = true;
 }
 
-/** Returns the add with the options that some advice proposes. */
-export function withTrial(add: NewAdd, trial?: Trial): NewAdd {
-  if (!trial) return add;
-  const { prefersKey, ttlMs = add.ttlMs, ...options } = trial;
-  const identity = prefersKey && !add.dedupHash ? { jobId: null, dedupId: add.dedupId ?? add.jobId } : {};
-  return { ...add, ...identity, ...options, ttlMs: ttlMs || null };
-}
-
-/** Opens the composer with a logged add. */
-export async function openLogged(
-  seq: number,
-  {
-    tab = 'form',
-    times = 1,
-    ready = false,
-    trial,
-  }: { tab?: ComposerTab; times?: number; ready?: boolean; trial?: Trial | undefined } = {},
+/** Opens the composer with an earlier add, which is selected by its number or by its job's ID. */
+export async function openReplay(
+  selected: { seq: number } | { id: string },
+  { tab = 'form', times = 1, ready = false }: { tab?: ComposerTab; times?: number; ready?: boolean } = {},
 ): Promise<void> {
   const target = currentTarget();
-  const view = await ask({ type: 'draft', seq });
-  view.add = withTrial(view.add, trial);
+  const view = await ask({ type: 'draft', ...selected });
+  if (view.refusal && tab !== 'code') throw new Error(view.refusal);
   // The dialog opens with its prediction, so that a quick Enter cannot send a replay without one. The dialog reports any error.
-  const dry = await ask({ type: 'dryRun', ...view.add }).catch(() => null);
+  const dry = await ask({ type: 'dryRun', ...view.add }, target).catch(() => null);
   if (target !== currentTarget()) return;
-  composer.setDraft(view);
+  const isSmall = view.dataBytes <= TEXT_AT_ONCE_BYTES;
+  // Most servers store a payload on one line.
+  const formatted = isSmall && !view.dataText.includes('\n') ? formatJson(view.dataText) : null;
+  composer.set(view.add);
+  composer.original = { ...view, dataText: formatted ?? view.dataText };
+  if (isSmall) composer.takeData();
   composer.dry = dry;
   composer.tab = tab;
-  composer.ready = ready;
+  composer.ready = ready && !dry?.warning;
   composer.times = times;
   composer.connections = times > 1 ? 4 : 1;
   composer.open = true;
-  if (view.dataBytes <= TEXT_AT_ONCE_BYTES) await composer.takeData();
 }

@@ -21,7 +21,7 @@ beforeEach(() => {
       return addsPage(request.limit === 0 ? [] : rows.filter((row) => row.idText.includes(request.filter)));
     },
     add: (request) => addDetail(rows.find((row) => row.seq === request.seq)!),
-    draft: (request) => draftView(request.seq),
+    draft: (request) => draftView(request.seq ?? 0),
     addData: () => text('{}'),
     dryRun: () => dryRun,
     queues: () => ({ revision: 1, now: 0, rows: [] }),
@@ -68,7 +68,6 @@ it('a letter sends nothing, a typed word neither: R, then Enter replays', async 
   await user.keyboard('{Enter}');
   await waitFor(() => expect(host.sent('sendAdd')).toHaveLength(1));
   expect(host.sent('sendAdd')[0]).toMatchObject({ origin: 2, queue: 'sync' });
-  expect(host.sent('replayAdd')).toEqual([]);
 });
 
 it('an empty log beside existing jobs does not ask to connect a client', async () => {

@@ -6,7 +6,7 @@ import type { DryRun } from '../bindings/DryRun';
 import type { RunProgress } from '../bindings/RunProgress';
 // The app loads this dialog lazily. Importing it here keeps its compilation out of the first test's timeout.
 import '../composer/AddJobDialog.svelte';
-import { blankAdd, composer, openComposer, openLogged } from '../lib/composer.svelte';
+import { blankAdd, composer, openComposer, openReplay } from '../lib/composer.svelte';
 import { live } from '../lib/live.svelte';
 import { FakeHost } from './fakeHost';
 import { addsPage, done, NOW, queueRow } from './fixtures';
@@ -58,10 +58,11 @@ beforeEach(() => {
     draft: () => ({
       revision: 1,
       add: { ...blankAdd(), queue: 'mail', origin: 812, dataText: null },
+      dataText: '{"n": 9007199254740993}',
+      refusal: null,
       dataBytes: 9,
       notes: [],
     }),
-    addData: () => ({ text: '{"n": 9007199254740993}', bytes: 9, complete: true }),
   });
 });
 afterEach(() => {
@@ -88,6 +89,7 @@ it('opens by N, says what would happen, and sends what was written', async () =>
   await waitFor(() => expect(host.sent('sendAdd')).toHaveLength(1));
   expect(host.sent('sendAdd')[0]).toEqual({
     type: 'sendAdd',
+    plan: 'none',
     ...blankAdd(),
     queue: 'mail',
     dedupId: 'user-42',
@@ -131,15 +133,16 @@ it('marks the field that the broker complains about', async () => {
 
 it('takes a logged add with its payload, and points back to it', async () => {
   await opened();
-  await openLogged(812);
-  await waitFor(() => expect(composer.draft.dataText).toBe('{"n": 9007199254740993}'));
+  await openReplay({ seq: 812 });
+  await waitFor(() => expect(composer.draft.dataText).toBe('{\n  "n": 9007199254740993\n}'));
+  expect(composer.request.dataText).toBeNull();
   expect(composer.draft.origin).toBe(812);
   expect(screen.getByRole('heading', { name: 'Replay add' })).toBeTruthy();
 });
 
 it('Add job does not reopen an earlier replay', async () => {
   const user = await opened();
-  await openLogged(812);
+  await openReplay({ seq: 812 });
   await screen.findByRole('heading', { name: 'Replay add' });
   await user.click(screen.getByTestId('composer.close'));
   await waitFor(() => expect(screen.queryByTestId('composer')).toBeNull());

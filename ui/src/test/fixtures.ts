@@ -113,7 +113,14 @@ export function addsPage(rows: AddRow[], over: Partial<AddsPage> = {}): AddsPage
 
 /** A logged add as the composer takes it. */
 export function draftView(origin: number): DraftView {
-  return { revision: 1, add: { ...blankAdd(), origin, queue: 'sync', dataText: null }, dataBytes: 2, notes: [] };
+  return {
+    revision: 1,
+    add: { ...blankAdd(), origin, queue: 'sync', dataText: null },
+    dataText: '{}',
+    refusal: null,
+    dataBytes: 2,
+    notes: [],
+  };
 }
 
 export function addDetail(row: AddRow, over: Partial<AddDetail> = {}): AddDetail {

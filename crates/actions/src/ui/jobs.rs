@@ -4,17 +4,17 @@ use crate::jobs::{self, CompletedJobs};
 use crate::ui::{Applied, FoundJobs, RowSource, Snapshot, require_write_access};
 use crate::{Report, SkipReason};
 use onceover_backend::{Capability, ChangeJobs, Job, JobChange, Plan};
+use onceover_explain::api::bulk::{BulkAction, BulkSummary};
 use onceover_explain::api::request::{JobSelection, JobsQuery};
 use onceover_explain::api::result::{Outcome, bad_request, done, refused};
 use onceover_explain::api::view::{
     Action, ActionResult, ApiError, JobCounts, JobRow, JobState, JobsPreview, RefusalCode, Skipped,
 };
+use onceover_explain::changes::job_names::queues_of;
 use onceover_explain::changes::jobs::{job_change, selection_kind, too_many_note};
-use onceover_explain::changes::summary::{BulkAction, BulkSummary};
 use onceover_explain::query::limits::{BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use onceover_explain::query::plan_store::Subject;
 use onceover_explain::rows::job::add_to_counts;
-use onceover_explain::text::job_names::queues_of;
 use onceover_explain::text::plan::{joined, notes};
 use onceover_explain::text::words::{backend_state_view, count};
 use std::collections::HashSet;
@@ -81,18 +81,7 @@ pub fn describe(source: &dyn RowSource, found: &FoundJobs) -> JobsPreview {
     let (Snapshot { revision, now }, mut counts) = (source.snapshot(), JobCounts::default());
     found.jobs.iter().for_each(|job| add_to_counts(&mut counts, backend_state_view(job.state), 1));
     let (total, sample) = (found.jobs.len() as u64, found.sample.clone());
-    JobsPreview {
-        revision,
-        now,
-        total,
-        counts,
-        sample,
-        possible: 0,
-        keys: 0,
-        note: None,
-        plan: String::new(),
-        prediction: None,
-    }
+    JobsPreview { revision, now, total, counts, sample, possible: 0, keys: 0, note: None, plan: String::new() }
 }
 
 /// Applies an action to one job.

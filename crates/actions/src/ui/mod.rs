@@ -1,12 +1,16 @@
 //! The UI's previews and changes, for the local broker and for connections alike. Each supplies its rows as a [`RowSource`].
 
+pub mod add_form;
+pub mod adds;
 pub mod details;
+pub mod flow_replay;
 pub mod flows;
 pub mod jobs;
 pub mod key_preview;
 pub mod keys;
 pub mod purge;
 pub mod queues;
+pub mod run_schedule;
 mod source;
 
 pub use source::{Applied, FoundJobs, FoundKey, FoundKeys, Plans, RowSource, Snapshot};

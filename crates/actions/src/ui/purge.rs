@@ -48,7 +48,6 @@ pub async fn preview(source: &dyn RowSource, action: Action, jobs: JobSelection)
     let sample = super::jobs::sample(source, first).await;
     let Snapshot { revision, now } = source.snapshot();
     Ok(JobsPreview {
-        prediction: None,
         revision,
         now,
         total: counts.all + plan.kept,

@@ -4,7 +4,8 @@ use crate::Report;
 use crate::ui::jobs::JobsPlan;
 use crate::ui::queues::CleanPlan;
 use onceover_backend::{
-    Cleanup, Error, Guarded, Instant, Job, Key, Plan, PurgeQueue, Queue, QueueName, RemoveFlow, async_trait,
+    AddJob, Cleanup, Error, Guarded, Instant, Job, Key, OriginalAdd, Plan, PurgeQueue, Queue, QueueName, RemoveFlow,
+    ReplayFlow, async_trait,
 };
 use onceover_explain::api::request::{JobsQuery, KeyRef, KeysQuery};
 use onceover_explain::api::view::{Action, ActionResult, ApiError, JobRow, KeyRow};
@@ -15,6 +16,9 @@ use onceover_explain::query::plan_store::PlanStore;
 pub struct Plans {
     pub(super) jobs: PlanStore<JobsPlan>,
     pub(super) flows: PlanStore<Plan<RemoveFlow>>,
+    pub(super) drafts: PlanStore<OriginalAdd>,
+    pub(super) flow_replays: PlanStore<Plan<ReplayFlow>>,
+    pub(super) schedule_runs: PlanStore<Plan<AddJob>>,
     pub(super) cleanups: PlanStore<CleanPlan>,
     pub(super) purges: PlanStore<Plan<PurgeQueue>>,
 }

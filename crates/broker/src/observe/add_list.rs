@@ -5,9 +5,15 @@ use crate::observe::add_log::{AddEntry, LoggedAdd};
 use crate::observe::add_trace::owner_state;
 use crate::observe::core_view::CoreView;
 use onceover_backend::QueueSystem;
+use onceover_backend::record::LoggedRequest;
+use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::add_notes::SkipCause;
-use onceover_engine::model::job_spec::payload_as_hex;
+use onceover_engine::model::fault::Fault;
+use onceover_engine::model::ids::JobId;
+use onceover_engine::model::job::Job;
+use onceover_engine::model::job_spec::Add;
 use onceover_engine::model::key::DecisionCode;
+use onceover_wire::long_integer::exact_payload;
 use onceover_wire::request::{AddsQuery, Systems};
 use serde_json::{Value, json};
 
@@ -41,6 +47,7 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
     let size = |entry: &AddEntry| {
         if has_records { entry.weight as usize } else { entry.scripted().map_or(entry.data_bytes, |add| add.bytes()) }
     };
+    let command = if query.request { core.add_log.explainer.map(|explainer| explainer.command) } else { None };
     let (mut adds, mut bytes) = (Vec::new(), 0);
     while adds.len() < limit
         && let Some(entry) = matching.next_if(|entry| adds.is_empty() || bytes + size(entry) <= DATA_BYTES_MAX)
@@ -50,12 +57,15 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
         if has_records {
             row["record"] = json!(entry.recorded_job());
         }
-        if query.request {
-            row["request"] = json!(request(entry, core.add_log.explainer));
+        if let Some(command) = command
+            && let Some(request) = core.logged_request(entry, command)
+        {
+            // An older client would replay a truncated `request` without its payload.
+            row[if request.is_truncated { "partialRequest" } else { "request" }] = json!(request);
         }
         adds.push(row);
     }
-    json!({
+    let mut page = json!({
         "adds": adds,
         "hasMore": matching.peek().is_some(),
         "oldest": core.add_log.oldest_seq(),
@@ -63,15 +73,43 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
         "dropped": core.add_log.last_evicted().into_iter().max(),
         "gaps": core.add_log.gaps(),
         "now": core.now.0,
-    })
+    });
+    if let Some(command) = command
+        && let Some(job) = query.job_id.as_ref().and_then(|id| core.engine.job_by_id(&JobId::parse(id)))
+    {
+        page["jobFields"] = CoreView::rebuilt_fields(job, command);
+    }
+    page
 }
 
-/// Returns the fields of a bunqueue add's command, and its exact payload as MessagePack in hexadecimal.
-fn request(entry: &AddEntry, explainer: Option<Explainer>) -> Option<Value> {
-    let add = &entry.decided().filter(|_| !entry.is_truncated())?.add;
-    let fields = onceover_wire::json::to_json_value(&(explainer?.command)(add));
-    let data = payload_as_hex::serialize(&add.data, serde_json::value::Serializer).ok()?;
-    Some(json!({ "fields": fields, "data": data }))
+/// See [`Explainer::command`].
+type EncodeCommand = fn(&Add) -> Vec<u8>;
+
+impl CoreView<'_> {
+    /// Returns the request of a valid bunqueue add.
+    pub fn logged_request(&self, entry: &AddEntry, command: EncodeCommand) -> Option<LoggedRequest> {
+        let AddRecord { add, decision, bulk, .. } = entry.decided()?;
+        let created_id = if add.fault() == Some(Fault::DuplicateAdd) { None } else { entry.created_id() };
+        let job = created_id.as_ref().and(decision.generation).and_then(|job| self.engine.job_by_generation(job));
+        let data = if entry.is_truncated() { None } else { add.data.as_deref() };
+        Some(LoggedRequest {
+            fields: onceover_wire::json::to_json_value(&command(add)),
+            data: data.map(|data| exact_payload(add, data).into()),
+            is_truncated: entry.is_truncated(),
+            is_in_flow: add.is_in_flow(),
+            batch: *bulk,
+            created_id,
+            job_created_at: job.map(|job| job.created_at.0),
+            is_edited_later: entry.record.as_ref().is_some_and(|record| record.edited_data.is_some()),
+        })
+    }
+
+    /// Rebuilds [`LoggedRequest::fields`] from a job, which has more options than the protocol's job record.
+    pub fn rebuilt_fields(job: &Job, command: EncodeCommand) -> Value {
+        let custom_id = job.has_custom_id.then(|| job.id.clone());
+        let add = Add { custom_id, dedup_key: job.dedup_key.as_deref().map(Into::into), ..Add::new(job.spec.clone()) };
+        onceover_wire::json::to_json_value(&command(&add))
+    }
 }
 
 fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
@@ -85,7 +123,11 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
         "customId": entry.custom_id(),
         "dataBytes": entry.data_bytes,
     });
-    if entry.has_identity() || entry.scripted().is_some() || entry.record.is_some() {
+    if entry.has_identity()
+        || entry.scripted().is_some()
+        || entry.record.is_some()
+        || entry.decided().is_some_and(|record| record.add.is_in_flow())
+    {
         row["trace"] = json!(entry.trace());
     }
     if entry.is_late == Some(true) {

@@ -5,7 +5,7 @@ use crate::change::{outcome, planned_args};
 use crate::connection::Connection;
 use crate::duplicates::is_scheduled;
 use crate::keyspace::Keyspace;
-use onceover_backend::{Dedup, Error, Job, JobAction, JobChange, JobLinks, JobState, Outcome};
+use onceover_backend::{Error, Job, JobAction, JobChange, JobLinks, JobState, Outcome};
 use redis::Value;
 
 const RETRY_COMPLETED: &str = "Bull can retry only failed jobs. To run the job again, remove it and add it again.";
@@ -33,9 +33,7 @@ pub async fn remove_jobs(conn: &Connection, keyspace: &Keyspace, args: &[&str]) 
 pub fn complete_links(job: &Job, links: JobLinks) -> JobLinks {
     let retry = (JobAction::Change(JobChange::Retry), RETRY_COMPLETED.to_owned());
     let unsupported = (job.state == JobState::Completed).then_some(retry).into_iter().collect();
-    // Bull ignores `extend`, `replace` and `keepLastIfActive`.
-    let dedup = Dedup { ttl_ms: links.dedup.ttl_ms, ..Dedup::default() };
-    JobLinks { is_next_run: is_next_run(job), unsupported, dedup, ..links }
+    JobLinks { is_next_run: is_next_run(job), unsupported, ..links }
 }
 
 /// Bull adds a repeatable job's following run when a worker first takes this one.

@@ -16,7 +16,7 @@ mod schedules;
 mod script;
 mod subscription;
 
-pub use add::{DEFAULT_NAME, add, replay};
+pub use add::{DEFAULT_NAME, add, check_add};
 pub use adds::AddsWithBull;
 pub use change::{complete_links, remove_jobs, requeue, run_job};
 pub use control::set_paused;

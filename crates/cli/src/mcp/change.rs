@@ -11,7 +11,6 @@ use onceover_actions::keys::{self, DeferredAdd};
 use onceover_activity::{Change, Verb};
 use onceover_backend::{Content, Job, JobChange, QueueName, Selection};
 use onceover_connect::{NamedQueue, ServerUrl};
-use onceover_explain::text::decision::predicted_sentences;
 use onceover_explain::text::visible;
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::model::JsonObject;
@@ -145,31 +144,29 @@ async fn replay_offer(named: &NamedQueue, queue: &QueueName, freed: &[&str], own
 
 async fn replay(named: NamedQueue, args: &ReplayArgs) -> Response {
     let data = args.data.as_deref();
-    let (plan, subject, version) = match (&args.id, args.add) {
+    let (adds::Replay { plan, summary, warnings }, subject, version) = match (&args.id, args.add) {
         (Some(id), None) => {
             let job = find(&named, id, &args.guard).await?;
-            let plan = adds::plan_replay(&named.backend, &job, data).await.map_err(error_message)?;
-            (plan, format!("This job would be replayed: {}", response::job(&job)), version("replayed", &job))
+            let replay = adds::plan_replay(&named.backend, &job, data).await.map_err(error_message)?;
+            (replay, format!("This job would be replayed: {}", response::job(&job)), version("replayed", &job))
         }
         (None, Some(seq)) => {
-            let plan =
+            let replay =
                 adds::plan_logged_replay(&named.backend, &named.queue, seq, data).await.map_err(error_message)?;
-            let subject = format!("Add #{seq} would be replayed: {}", visible(plan.source.name()));
-            (plan, subject, format!("{seq} {}", named.queue))
+            let subject = format!("Add #{seq} would be replayed: {}", visible(&replay.plan.request.job.name));
+            (replay, subject, format!("{seq} {}", named.queue))
         }
         _ => return Err("Pass either id, for a job's add, or add, for an entry of the add log.".to_owned()),
     };
-    let summary = format!("{subject}\nPayload: {}\n{}", payload_excerpt(&plan), predicted_sentences(&plan.prediction));
+    let summary = format!("{subject}\nPayload: {}\n{summary}", payload_excerpt(&plan));
     // The warning for a deferred add does not say which one it is.
-    let target = (version, &args.data, format!("{:?}", plan.losses));
-    let warnings = adds::replay_warnings(&plan);
-    if let Some(response) = args.guard.intercept(&summary, &target, &warnings) {
+    let target = (version, &args.data, plan.prediction.loss_versions());
+    if let Some(response) = args.guard.intercept(&summary, &target, &warnings.all()) {
         return response;
     }
     // The message itself names what the add has deleted.
-    let twin = adds::twin_warning(&plan);
-    let report = adds::replay(&named.backend, plan).await.map_err(error_message)?;
-    Ok(with_warnings(&report.message, twin.as_slice()))
+    let report = adds::send(&named.backend, plan).await.map_err(error_message)?;
+    Ok(with_warnings(&report.message, warnings.twin.as_slice()))
 }
 
 async fn change_job(named: NamedQueue, args: &ChangeArgs, change: JobChange, success: &str) -> Response {

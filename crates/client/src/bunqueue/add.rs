@@ -30,7 +30,7 @@ pub async fn send(client: &Client, push: &Push) -> Result<AddResult, Error> {
         (false, _) if dedup["extend"] == true && dedup["ttl"].as_f64() > Some(0.0) => Decision::Extended,
         (false, _) => Decision::ExistingKey,
     };
-    Ok(AddResult { decision, job: id })
+    Ok(AddResult::new(decision, id))
 }
 
 async fn is_gone(client: &Client, id: &str) -> bool {

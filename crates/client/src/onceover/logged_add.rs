@@ -1,58 +1,76 @@
-//! Reads one entry of the add log with the command that sends it again.
+//! Reads single entries of the add log, and their original requests.
 
 use super::adds::parse_add;
 use crate::{Client, Push};
-use onceover_backend::{Add, Content, Dedup, Error, ErrorKind, JobLinks};
-use onceover_engine::model::job_spec::payload_as_hex;
+use onceover_backend::record::LoggedRequest;
+use onceover_backend::{Add, BatchMember, Caveat, Error, ErrorKind, LogSelection, OriginalAdd, Refusal};
+use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// [`Add::options`] has the entry's `request`, which only [`logged_command`] reads.
+/// The response to `ListAdds` with `request`.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct RequestPage {
+    adds: Vec<RequestRow>,
+    job_fields: Option<Value>,
+}
+
+#[derive(Deserialize)]
+struct RequestRow {
+    seq: u64,
+    #[serde(alias = "partialRequest")]
+    request: Option<LoggedRequest>,
+}
+
 pub async fn load(client: &Client, add: &Add) -> Result<Option<Add>, Error> {
     let Some(seq) = add.id.parse::<u64>().ok().filter(|seq| (1..1 << 53).contains(seq)) else {
         return Ok(None);
     };
-    let query =
-        json!({ "cmd": "ListAdds", "queue": add.queue.name, "after": seq - 1, "before": seq + 1, "request": true });
-    let response = client.connection().query(query).await?;
-    let row = &response["data"]["adds"][0];
-    let Some(found) = parse_add(row) else { return Ok(None) };
-    let request = &row["request"];
-    if request.is_null() {
-        return Ok(Some(found));
-    }
-    let dedup = &request["fields"]["dedup"];
-    let dedup = Dedup {
-        ttl_ms: dedup["ttl"].as_u64(),
-        extend: dedup["extend"] == true,
-        replace: dedup["replace"] == true,
-        keep_last: dedup["keepLastIfActive"] == true,
-        ..Dedup::default()
-    };
-    let links = JobLinks {
-        dedup,
-        delay_ms: request["fields"]["delay"].as_u64().unwrap_or(0),
-        is_locked: false,
-        is_in_flow: false,
-        is_awaited: false,
-        owns_children: false,
-        is_scheduled: false,
-        is_next_run: false,
-        is_in_group: false,
-        has_custom_id: false,
-        consequences: Vec::new(),
-        failed_children: Vec::new(),
-        unsupported: Vec::new(),
-    };
-    Ok(Some(Add { options: Some(request.to_string().into()), links: Some(Box::new(links)), ..found }))
+    let query = json!({ "cmd": "ListAdds", "queue": add.queue.name, "after": seq - 1, "before": seq + 1 });
+    Ok(parse_add(&client.connection().query(query).await?["data"]["adds"][0]))
 }
 
-/// Returns the command of an add from [`load`].
-pub(crate) fn logged_command(add: &Add) -> Result<Push, Error> {
-    let invalid = || Error::new(ErrorKind::Other, "The broker's add log has an unknown format.");
-    let request = add.options.as_ref().and_then(Content::text).and_then(|json| json.parse::<Value>().ok());
-    let mut request = request.ok_or_else(invalid)?;
-    let data = payload_as_hex::deserialize(request["data"].take()).map_err(|_| invalid())?;
-    let mut fields = request["fields"].take();
-    fields.as_object_mut().ok_or_else(invalid)?.remove("cmd");
-    Ok(Push { fields, data: data.map(|data| data.to_vec().into()) })
+async fn read_page(client: &Client, mut query: Value) -> Result<RequestPage, Error> {
+    query["cmd"] = "ListAdds".into();
+    query["request"] = true.into();
+    let page = serde_json::from_value(client.connection().query(query).await?["data"].take());
+    page.map_err(|cause| Error::new(ErrorKind::Other, format!("Cannot read the broker's add log: {cause}.")))
+}
+
+pub async fn requests(client: &Client, selection: LogSelection<'_>) -> Result<Vec<OriginalAdd>, Error> {
+    let query = match selection {
+        LogSelection::Range(first, last) => json!({ "after": first - 1, "before": last + 1, "asc": true }),
+        LogSelection::CreatorOf(job) => json!({ "queue": job.queue.name, "jobId": job.id, "limit": 1 }),
+    };
+    let is_selected = |request: &LoggedRequest| match selection {
+        LogSelection::Range(..) => true,
+        LogSelection::CreatorOf(job) => job.added_at.is_some() && request.job_created_at == job.added_at,
+    };
+    let rows = read_page(client, query).await?.adds.into_iter();
+    Ok(rows.filter_map(|row| Some(original_of_logged(row.seq, row.request.filter(is_selected)?))).collect())
+}
+
+/// Returns the command that the broker rebuilds from a job, without its payload. An older broker returns `None`.
+pub async fn job_fields(client: &Client, id: &str) -> Result<Option<Value>, Error> {
+    Ok(read_page(client, json!({ "jobId": id, "limit": 0 })).await?.job_fields)
+}
+
+/// Interprets the request of the logged add `seq`.
+pub fn original_of_logged(seq: u64, logged: LoggedRequest) -> OriginalAdd {
+    let push = Push { fields: logged.fields, data: logged.data };
+    let node = BatchMember {
+        batch: logged.batch,
+        name: logged.created_id,
+        links: push.linked_ids(),
+        has_parent: !push.fields["parentId"].is_null(),
+    };
+    let mut original = push.into_original();
+    original.request.seq = Some(seq);
+    OriginalAdd {
+        refusal: original.refusal.or(logged.is_in_flow.then_some(Refusal::InFlow)),
+        has_payload: !logged.is_truncated,
+        caveat: logged.is_edited_later.then_some(Caveat::EditedLater),
+        node: Some(node),
+        request: original.request,
+    }
 }

@@ -22,5 +22,5 @@ pub async fn send(client: &Client, push: &Push) -> Result<AddResult, Error> {
         None if response["replaced"].is_null() => Decision::Created,
         None => Decision::Replaced,
     };
-    Ok(AddResult { decision, job: response["id"].as_str().unwrap_or_default().to_owned() })
+    Ok(AddResult::new(decision, response["id"].as_str().unwrap_or_default().to_owned()))
 }

@@ -2,10 +2,10 @@
 
 use crate::Client;
 use crate::onceover::keys::KeyPages;
-use onceover_backend::{AddKey, AddSource, Dedup, Error, ErrorKind, Pages, ReplaySource};
+use onceover_backend::{AddKey, Dedup, Error, ErrorKind, Pages};
 use onceover_engine::model::deduplication_rule::{DeduplicationRule, is_rule_key};
+use onceover_engine::model::job_spec::{Add, DedupRequest};
 use onceover_wire::assign_rule_keys;
-use onceover_wire::request::Request;
 use serde_json::{Value, json};
 
 /// Reads and changes the rules of one broker.
@@ -51,44 +51,15 @@ impl RuleClient {
         Ok(keys)
     }
 
-    /// Applies the queue's rule to the add's command, with the broker's own code. Returns `None` if rules do not affect the add.
-    pub(crate) async fn key_of(&self, source: AddSource<'_>) -> Result<Option<AddKey>, Error> {
-        let (queue, key) = match source {
-            AddSource::New { queue, job } => (queue, job.key.as_deref()),
-            AddSource::Replay { source, edits } => {
-                (source.queue(), edits.options.as_ref().map_or(source.key(), |edited| edited.key.as_deref()))
-            }
-        };
-        // The key of a logged add can be the hash of its payload, which only the decoder computes.
-        let is_logged = matches!(source, AddSource::Replay { source: ReplaySource::Add(_), .. });
-        if !is_logged && key.is_some_and(|key| !is_rule_key(key)) {
-            return Ok(None);
+    /// Applies the queue's rule to an add, with the broker's own code.
+    pub(crate) async fn key_of(&self, mut add: Add) -> Result<AddKey, Error> {
+        if add.dedup_key.as_deref().is_none_or(is_rule_key)
+            && let Some(rule) = self.rule(&add.spec.queue).await?.filter(|rule| !rule.dry_run)
+        {
+            assign_rule_keys(&rule, std::slice::from_mut(&mut add));
+            rule.apply_options(&mut add);
         }
-        let rule = match self.rule(&queue.name).await? {
-            None if key.is_none() => return Ok(None),
-            Some(_) if key.is_some_and(|key| !is_rule_key(key)) => None,
-            Some(rule) if rule.dry_run => return Ok(Some(AddKey::default())),
-            rule => rule,
-        };
-        let push = match source {
-            AddSource::New { queue, job } => self.client.add_command(queue, job)?,
-            AddSource::Replay { source, edits } => self.client.replay_command(source, edits).await?,
-        };
-        let Request::Engine(mut command) = push.decode()? else { return Ok(None) };
-        let [add] = command.adds_mut() else { return Ok(None) };
-        if let Some(rule) = &rule {
-            assign_rule_keys(rule, std::slice::from_mut(add));
-            rule.apply_options(add);
-        }
-        let ttl_ms = add.spec.dedup.ttl.map(|ttl| ttl.0.unsigned_abs());
-        let dedup = Dedup {
-            ttl_ms,
-            extend: add.spec.dedup.extend,
-            replace: add.spec.dedup.replace,
-            keep_last: add.spec.dedup.keep_last,
-            ..Dedup::default()
-        };
-        Ok(Some(AddKey { key: add.dedup_key.as_deref().map(str::to_owned), dedup, is_from_rule: rule.is_some() }))
+        Ok(add_key(&add))
     }
 
     /// Sets or replaces a queue's rule, and returns the rule as stored.
@@ -101,5 +72,15 @@ impl RuleClient {
     pub async fn remove_rule(&self, queue: &str) -> Result<bool, Error> {
         let command = json!({ "cmd": "RemoveDeduplicationRule", "queue": queue });
         Ok(self.client.connection().execute(command).await??["data"]["removed"] == true)
+    }
+}
+
+/// Returns the key of an add to which the queue's rule has been applied.
+pub fn add_key(add: &Add) -> AddKey {
+    let DedupRequest { ttl, extend, replace, keep_last, from_hash: _ } = add.spec.dedup;
+    AddKey {
+        key: add.dedup_key.as_deref().map(str::to_owned),
+        dedup: Dedup { ttl_ms: ttl.map(|ttl| ttl.0.unsigned_abs()), extend, replace, keep_last, ..Dedup::default() },
+        is_from_rule: add.rule_skipped().is_some() || add.dedup_key.as_deref().is_some_and(is_rule_key),
     }
 }

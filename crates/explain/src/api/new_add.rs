@@ -7,12 +7,16 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase", default)]
 pub struct NewAdd {
-    /// The logged add that this one was copied from. Unedited parts of its payload keep their exact encoding.
+    /// The logged add that this one was copied from.
     pub origin: Option<u64>,
+    /// Set for a replay. The options and payload values that are not edited are sent exactly as in the original.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub source: Option<DraftSource>,
     pub queue: String,
     /// Empty for the default name.
     pub name: String,
-    /// The payload as text, or empty for no payload. If absent, the payload of `origin` is sent unchanged.
+    /// The payload as text, or empty for no payload. If absent, the original payload is sent unchanged.
     pub data_text: Option<String>,
     pub job_id: Option<String>,
     pub dedup_id: Option<String>,
@@ -62,6 +66,15 @@ pub struct NewAdd {
     pub continue_parent_on_failure: bool,
     pub ignore_dependency_on_failure: bool,
     pub repeat: Option<RepeatOptions>,
+}
+
+/// The original request of a replay, which the server keeps so that it can outlive its job.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub struct DraftSource {
+    pub token: String,
+    /// The job by which the user selected the add.
+    pub job: Option<String>,
 }
 
 /// The delay before a retry. Sent as a number if `kind` is absent, and as an object otherwise.

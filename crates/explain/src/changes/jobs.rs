@@ -54,6 +54,3 @@ pub fn too_many_note() -> String {
 pub fn count_with_verb(number: u64) -> String {
     format!("{} {}", count(number), if number == 1 { "was" } else { "were" })
 }
-
-pub const NOT_REPLACEABLE: &str =
-    "Nothing was added. The job to be replaced has started or lost the key since the preview.";

@@ -27,6 +27,13 @@ pub fn command(add: &Add) -> Vec<u8> {
     frame(&super::draft::options(add), None).to_vec()
 }
 
+/// Validates a draft's options, and returns its PUSH command as JSON, without the payload.
+pub fn fields(new: &NewAdd) -> Result<String, Invalid> {
+    // Without a name, the broker would take one from the payload's `name` field and remove it there.
+    let name = add(new, None)?.spec.name.to_string();
+    Ok(onceover_wire::json::to_json(&frame(&NewAdd { name, data_text: None, ..new.clone() }, None)))
+}
+
 /// Validates a queue name with the rules that apply to clients.
 pub fn check_queue(queue: &str) -> Result<(), String> {
     add(&NewAdd { queue: queue.to_owned(), ..NewAdd::default() }, None).map(drop).map_err(|invalid| invalid.message)

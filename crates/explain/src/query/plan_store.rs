@@ -20,6 +20,8 @@ pub enum Subject {
     /// A drain or an obliteration.
     Queue(Action, String),
     Schedule(ScheduleRef),
+    /// A replay, with the number of its add if it was selected by that.
+    Replay(Option<u64>),
 }
 
 impl Subject {

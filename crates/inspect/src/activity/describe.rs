@@ -43,7 +43,16 @@ fn queue_action(action: &QueueAction, is_remote: bool) -> Option<Change> {
             Change::named(Verb::new("schedule", "Run", "Ran"), "schedule", &schedule.name).in_queue(&*schedule.queue)
         }
         QueueAction::BulkJobs { action, jobs } => bulk_jobs(*action, jobs, is_remote)?,
-        QueueAction::SendAdd(add) => Change::add(&add.queue),
+        QueueAction::SendAdd(add) => match (add.source.as_ref().and_then(|source| source.job.as_deref()), add.origin) {
+            (Some(id), _) => Change::replay(Some(&add.queue), job_name(id, is_remote).1),
+            (None, Some(seq)) => Change::replay_logged(Some(&add.queue), seq),
+            (None, None) => Change::add(&add.queue),
+        },
+        QueueAction::ReplayFlow { seq } => {
+            Change::new(Verb::new("replay", "Replay", "Replayed"), format!("the flow of add #{seq}"))
+                .with_target(seq)
+                .confidential()
+        }
         QueueAction::EditJobData { id, .. } => {
             job(Verb::new("edit", "Edit", "Edited"), "the payload of job", id).confidential()
         }
@@ -99,7 +108,6 @@ fn broker_action(action: &BrokerAction) -> Option<Change> {
         BrokerAction::SetKeyWindow(key) => {
             Change::named(change("set-ttl"), "the TTL of key", &key.key).in_queue(&*key.queue)
         }
-        BrokerAction::ReplayAdd { seq } => Change::replay_logged(None, *seq),
         BrokerAction::StartRun(run) => {
             let words = format!("a run of {} to", plural(run.times.into(), "add"));
             Change::of_queue(Verb::new("load-run", "Start", "Started"), &words, &run.add.queue).confidential()
@@ -109,11 +117,6 @@ fn broker_action(action: &BrokerAction) -> Option<Change> {
         BrokerAction::StartDemo | BrokerAction::RemoveDemo => return None,
         BrokerAction::ClearLog => Change::new(Verb::new("clear-log", "Clear", "Cleared"), "the add log"),
         BrokerAction::FailJob { id } => Change::named(Verb::new("fail", "Force-fail", "Force-failed"), "job", id),
-        BrokerAction::ReplayFlow { seq } => {
-            Change::new(Verb::new("replay", "Replay", "Replayed"), format!("the flow of add #{seq}"))
-                .with_target(seq)
-                .confidential()
-        }
         BrokerAction::DrainQueue(at) => Change::of_queue(Verb::new("drain", "Drain", "Drained"), "queue", &at.queue),
         BrokerAction::ObliterateQueue(at) => {
             Change::of_queue(Verb::new("obliterate", "Obliterate", "Obliterated"), "queue", &at.queue)
@@ -181,10 +184,6 @@ fn setting(setting: &SettingChange) -> Option<Change> {
 
 fn connection_request(request: &ConnectionRequest) -> Option<Change> {
     match request {
-        ConnectionRequest::ReplayJob(replay) => {
-            let (queue, id) = job_name(&replay.id, true);
-            Some(Change::replay(queue.as_deref(), id))
-        }
         ConnectionRequest::Capture { for_ms: Some(_) } => {
             Some(Change::new(Verb::new("capture", "Start", "Started"), "live capture"))
         }

@@ -2,7 +2,6 @@
 
 pub(crate) mod actions;
 pub(crate) mod export;
-pub(crate) mod flow;
 pub mod lost;
 pub(crate) mod row;
 pub(crate) mod search;

@@ -3,14 +3,13 @@
 use crate::jobs::removed::PREFIX as REMOVED_PREFIX;
 use crate::query::core_access::{execute, read_core};
 use onceover_backend::JobState;
+use onceover_broker::BrokerHandle;
 use onceover_broker::observe::add_log::{AddEntry, AddLog};
-use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, ScheduleCommand};
-use onceover_engine::api::reply::{Reply, ScheduleReply};
 use onceover_engine::model::schedule::{RunOutcome, Schedule, Timing};
-use onceover_explain::api::request::{ScheduleAct, ScheduleRef, ScheduleVerb, SchedulesQuery, SchedulesSort};
-use onceover_explain::api::result::{Outcome, bad_request, done, not_found, refused};
-use onceover_explain::api::view::{ApiError, ChangePreview, RefusalCode, ScheduleRow, SchedulesView};
+use onceover_explain::api::request::{ScheduleAct, SchedulesQuery, SchedulesSort};
+use onceover_explain::api::result::{Outcome, bad_request, done, refused};
+use onceover_explain::api::view::{ApiError, RefusalCode, ScheduleRow, SchedulesView};
 use onceover_explain::payload::Needle;
 use onceover_explain::rows::values::{qualified_id, split_qualified_id};
 use onceover_explain::text::schedule::describe;
@@ -131,21 +130,6 @@ fn outcome_label(outcome: RunOutcome) -> &'static str {
     }
 }
 
-pub async fn preview_run(
-    broker: &BrokerHandle,
-    ScheduleRef { name, .. }: ScheduleRef,
-) -> Result<ChangePreview, ApiError> {
-    let gone = not_found(format!("Schedule {} no longer exists.", code(&name)));
-    let find = move |core: &CoreView<'_>| {
-        Some(core.engine.schedules().find(|schedule| *schedule.rule.name == *name)?.rule.spec.name.clone())
-    };
-    let job = code(&read_core(broker, find).await?.ok_or(gone)?);
-    let text = format!(
-        "One {job} job is added now, with the schedule's payload and options. The next scheduled run is not affected."
-    );
-    Ok(ChangePreview { text, ..ChangePreview::default() })
-}
-
 /// Gives each BullMQ or Bull schedule the newest run that the add log has recorded.
 pub fn add_last_runs(log: &AddLog, rows: &mut [ScheduleRow]) {
     let mut open: HashMap<(String, String), &mut ScheduleRow> = HashMap::new();
@@ -193,30 +177,19 @@ fn show_run(row: &mut ScheduleRow, entry: &AddEntry) {
     }
 }
 
-/// Runs a schedule immediately or deletes it.
-pub async fn act(broker: &BrokerHandle, request: ScheduleAct) -> Outcome {
-    let name: Arc<str> = Arc::from(request.name);
+/// Deletes a schedule, unless it now belongs to another queue than the request names.
+pub async fn delete(broker: &BrokerHandle, ScheduleAct { name, queue, .. }: ScheduleAct) -> Outcome {
     let label = code(&name);
-    let command = match request.act {
-        ScheduleVerb::Run => ScheduleCommand::RunNow { name },
-        ScheduleVerb::Delete => ScheduleCommand::Delete { name },
+    let command = Command::Schedule(ScheduleCommand::Delete { name: name.as_str().into() });
+    let is_named = move |schedule: &Schedule| {
+        *schedule.rule.name == *name && queue.as_deref().is_none_or(|queue| *schedule.rule.spec.queue == *queue)
     };
-    let result = match execute(broker, Command::Schedule(command)).await? {
-        Ok(Reply::Schedule(ScheduleReply::One(schedule))) => {
-            done(match schedule.last.as_ref().map(|last| last.outcome) {
-                Some(RunOutcome::Deduplicated) => {
-                    format!("Ran {label}, but the add was deduplicated because the schedule already has a job.")
-                }
-                Some(RunOutcome::Rejected) => {
-                    format!("Ran {label}, but the add was rejected. See the add log for the reason.")
-                }
-                _ => format!("Ran {label} and added a job to {}.", code(&schedule.rule.spec.queue)),
-            })
-        }
-        Ok(_) => done(format!("Deleted schedule {label}. Its existing jobs were kept.")),
-        Err(_) => refused(RefusalCode::Gone, format!("Schedule {label} no longer exists.")),
-    };
-    Ok(result)
+    if read_core(broker, move |core| core.engine.schedules().any(is_named)).await?
+        && execute(broker, command).await?.is_ok()
+    {
+        return Ok(done(format!("Deleted schedule {label}. Its existing jobs were kept.")));
+    }
+    Ok(refused(RefusalCode::Gone, format!("Schedule {label} no longer exists.")))
 }
 
 #[cfg(test)]

@@ -59,17 +59,15 @@ fn a_schedule_is_listed_run_and_deleted() {
     assert_eq!((&found["rows"][0]["executions"], &found["rows"][0]["limit"]), (&json!(0), &json!(7)));
 
     let act = |act: &str| bench.call(json!({ "type": "actOnSchedule", "name": "nightly", "act": act }));
-    let ran = act("run");
-    assert_eq!((&ran["ok"], &ran["message"]), (&json!(true), &json!("Ran `nightly` and added a job to `reports`.")));
-    assert_eq!(
-        act("run")["message"],
-        "Ran `nightly`, but the add was deduplicated because the schedule already has a job."
-    );
+    let run = json!({ "type": "runSchedule", "name": "nightly", "queue": "reports" });
+    for decision in ["Created", "Deduplicated"] {
+        assert!(bench.call(run.clone())["message"].as_str().unwrap().starts_with(decision));
+    }
     let row = list(&bench, "nightly")["rows"][0].clone();
     assert_eq!((&row["last"], &row["executions"]), (&json!("deduplicated"), &json!(0)), "manual runs are not counted");
     assert!(row["lastJob"].is_string() && row["nextRun"] == found["rows"][0]["nextRun"], "{row}");
     assert_eq!(act("delete")["message"], "Deleted schedule `nightly`. Its existing jobs were kept.");
-    assert_eq!(act("run")["message"], "Schedule `nightly` no longer exists.");
+    assert_eq!(bench.call_err(run).message, "Schedule `nightly` no longer exists.");
     assert_eq!((&list(&bench, "")["all"], &act("delete")["ok"]), (&json!(2), &json!(false)));
 }
 

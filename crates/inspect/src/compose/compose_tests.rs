@@ -56,7 +56,7 @@ fn dry_run_predicts_the_decision_without_side_effects() {
     let bench = TestBroker::new();
     let add = json!({ "queue": "q", "dedupId": "k", "ttlMs": 60_000, "dataText": "1" });
     let first = bench.call(build_request("dryRun", &add, json!({})));
-    assert_eq!((&first["decision"], &first["why"]), (&json!("created"), &json!("Created: the key `k` is not in use.")));
+    assert_eq!((&first["decision"], &first["reason"]), (&json!("created"), &json!("The key `k` is not in use.")));
     assert_eq!(bench.call(json!({ "type": "adds" }))["total"], json!(0), "a dry run is not logged");
     bench.call(build_request("sendAdd", &add, json!({})));
     let again = bench.call(build_request("dryRun", &add, json!({ "dataText": "2", "extend": true })));

@@ -1,26 +1,27 @@
 //! Starts, stops and reports on runs, which send one add many times.
 
-use crate::compose;
 use crate::query::core_access::read_core;
+use onceover_actions::ui::adds;
+use onceover_actions::ui::details::DetailSource;
 use onceover_broker::BrokerHandle;
 use onceover_broker::load::run::{RUN_CONNECTIONS, RUN_GAP_MAX, RUN_TIMES, RunPlan, RunState, RunStats};
+use onceover_client::Push;
 use onceover_engine::time::Millis;
-use onceover_explain::api::request::{NewAdd, StartRun};
+use onceover_explain::api::request::StartRun;
 use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode, RunProgress, RunView};
-use onceover_explain::compose::send;
 use onceover_explain::text::words::{count, duration, plural};
 use std::time::Duration;
 
-pub async fn start(broker: &BrokerHandle, request: StartRun) -> Outcome {
+pub async fn start(broker: &BrokerHandle, source: &dyn DetailSource, request: StartRun) -> Outcome {
     let StartRun { add, times, gap_ms, connections } = request;
     let gap_max = u64::try_from(RUN_GAP_MAX.as_millis()).unwrap_or(u64::MAX);
     check_range("times", times, *RUN_TIMES.start(), *RUN_TIMES.end())?;
     check_range("connections", connections, *RUN_CONNECTIONS.start(), *RUN_CONNECTIONS.end())?;
     check_range("gapMs", gap_ms, 0, gap_max)?;
-    let command = match encode_command(broker, &add).await? {
-        Ok(command) => command,
-        Err(text) => return Ok(refused(RefusalCode::Rejected, text)),
+    let command = match adds::plan(source, &add).await? {
+        Ok((plan, _)) => Push::from(&plan.request).encode().to_vec(),
+        Err(invalid) => return Ok(refused(RefusalCode::Rejected, invalid.message)),
     };
     let gap = Duration::from_millis(gap_ms);
     let result = match broker.start_run(RunPlan { command, times, gap, connections, origin: add.origin }) {
@@ -31,17 +32,6 @@ pub async fn start(broker: &BrokerHandle, request: StartRun) -> Outcome {
         Err(error) => refused(RefusalCode::NotPossible, error.to_string()),
     };
     Ok(result)
-}
-
-/// Validates an add and encodes its frame. Errors are nested as in [`compose::build_add`].
-async fn encode_command(broker: &BrokerHandle, add: &NewAdd) -> Result<Result<Vec<u8>, String>, ApiError> {
-    let data = match compose::resolve_payload(broker, add).await? {
-        Ok(data) => data,
-        Err(text) => return Ok(Err(text)),
-    };
-    Ok(send::add(add, data.as_deref())
-        .map(|_| send::frame(add, data.as_deref()).to_vec())
-        .map_err(|invalid| invalid.message))
 }
 
 fn check_range<T: PartialOrd + std::fmt::Display>(field: &str, value: T, min: T, max: T) -> Result<(), ApiError> {

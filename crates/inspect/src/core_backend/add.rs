@@ -4,7 +4,7 @@ use crate::adds::lost;
 use crate::adds::row::{format_response, row};
 use crate::core_backend::adds::describe;
 use crate::query::core_access::read_core;
-use crate::query::data::{can_replay, full_payload};
+use crate::query::data::full_payload;
 use crate::query::local_key;
 use onceover_actions::ui::details::add::{AddValues, OpenedAdd, Present, follows_deferral, is_deferred};
 use onceover_backend::{Decision, Key};
@@ -27,7 +27,6 @@ pub async fn open(broker: &BrokerHandle, seq: u64) -> Result<OpenedAdd, ApiError
     let (entry, data, owner_data, present) = found.await?.ok_or_else(|| add_not_found(seq))?;
     let record = entry.decided();
     let (key_before, key_after) = record.map_or((None, None), key_states);
-    let can = vec![can_replay(&entry, data.is_some())];
     let values = AddValues {
         options: record.map_or_else(Vec::new, |record| requested(&record.add, record.bulk.is_some())),
         data: data.or_else(|| record?.add.data.clone()).map(|data| payload_text(&data, entry.data_bytes)),
@@ -36,7 +35,7 @@ pub async fn open(broker: &BrokerHandle, seq: u64) -> Result<OpenedAdd, ApiError
         key_before,
         key_after,
     };
-    Ok(OpenedAdd { add: describe(&entry), row: row(&entry), values, present, can })
+    Ok(OpenedAdd { add: describe(&entry), row: row(&entry), values, present, can: Vec::new() })
 }
 
 fn present(core: &CoreView<'_>, entry: &AddEntry) -> Present {

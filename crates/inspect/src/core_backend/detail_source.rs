@@ -11,10 +11,11 @@ use onceover_actions::ui::details::key::OpenedKey;
 use onceover_actions::why::bare_text;
 use onceover_actions::why::recent::is_rule_key_with;
 use onceover_actions::why::server::Known;
-use onceover_backend::{QueueName, async_trait};
+use onceover_backend::{Add, QueueName, async_trait};
 use onceover_broker::CoreView;
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_engine::model::ids::JobId;
+use onceover_explain::api::result::add_not_found;
 use onceover_explain::api::view::ApiError;
 use onceover_explain::query::limits::WHY_KNOWN_ADDS_MAX;
 use std::collections::BTreeSet;
@@ -39,6 +40,11 @@ impl DetailSource for CoreRows {
 
     async fn read_add(&self, seq: u64) -> Result<OpenedAdd, ApiError> {
         add::open(&self.broker, seq).await
+    }
+
+    async fn listed_add(&self, seq: u64) -> Result<Add, ApiError> {
+        let entry = read_core(&self.broker, move |core| core.add_log.get(seq).cloned()).await?;
+        entry.map(|entry| adds::describe(&entry)).ok_or_else(|| add_not_found(seq))
     }
 
     async fn known(&self, text: &str) -> Result<Known, ApiError> {

@@ -42,7 +42,7 @@ pub fn open(core: &CoreView<'_>, job: &Job) -> OpenedJob {
         heartbeat_at: has_heartbeat.then_some(job.last_heartbeat.0),
         generation: job.generation.0,
         data_mark: detail::data_version(job),
-        own_actions: allowed::statuses(core, job, &[Action::Return, Action::Fail, Action::Edit, Action::Replay]),
+        own_actions: allowed::statuses(core, job, &[Action::Return, Action::Fail, Action::Edit]),
     }
 }
 

@@ -4,7 +4,7 @@ use crate::core_backend::{failure, read, write};
 use crate::jobs::allowed::refusal;
 use crate::query::local_key;
 use onceover_backend::{
-    self as backend, Consequence, Dedup, JobAction, JobChange, JobLinks, JobState, Outcome, QueueName, Result, Target,
+    self as backend, Consequence, JobAction, JobChange, JobLinks, JobState, Outcome, QueueName, Result, Target,
     TwinSearch, WaitingParent,
 };
 use onceover_broker::{BrokerHandle, CoreView};
@@ -21,7 +21,7 @@ pub fn job_version(core: &CoreView<'_>, job: &Job) -> String {
     format!("{:x}.{:x}", job.generation.0, job.version(core.now))
 }
 
-fn planned(version: &str, may_affect_flow: bool) -> Result<PlannedJob> {
+pub(super) fn planned(version: &str, may_affect_flow: bool) -> Result<PlannedJob> {
     let number = |digits| u64::from_str_radix(digits, 16).ok();
     let numbers = version.split_once('.').and_then(|(generation, version)| number(generation).zip(number(version)));
     let (generation, version) = numbers.ok_or_else(|| failure("The job was not read from this broker.".to_owned()))?;
@@ -55,22 +55,13 @@ pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
         consequences: consequences.into_iter().flatten().collect(),
         failed_children: failed.chain(lost).collect(),
         is_locked: job.delivery.is_some(),
-        is_in_flow: core.engine.is_in_flow(job),
+        is_in_flow: job.parent_id().is_some() || !job.children_ids().is_empty() || !job.depends_on().is_empty(),
         // The engine can remove such a job, so this is a consequence instead of a refusal.
         is_awaited: false,
         owns_children: false,
         is_scheduled: job.repeats(),
         is_next_run: false,
         is_in_group: false,
-        has_custom_id: job.has_custom_id,
-        dedup: Dedup {
-            ttl_ms: job.spec.dedup.ttl.map(|ttl| ttl.0.unsigned_abs()),
-            extend: job.spec.dedup.extend,
-            replace: job.spec.dedup.replace,
-            keep_last: job.spec.dedup.keep_last,
-            reschedule: false,
-            is_inferred: false,
-        },
         delay_ms: job.spec.delay.0.unsigned_abs(),
         unsupported: Vec::new(),
     }

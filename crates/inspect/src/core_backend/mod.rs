@@ -10,6 +10,7 @@ mod key;
 mod keys;
 mod purge;
 mod queued;
+mod requests;
 mod row_source;
 pub mod single_job;
 
@@ -18,9 +19,10 @@ pub use row_source::CoreRows;
 use crate::query::core_access::read_core;
 use crate::query::{local_key, local_queue};
 use onceover_backend::{
-    Add, AddsMode, Backend, Capabilities, Capability, Error, ErrorKind, Failing, IdentityCheck, Job, JobAction,
-    JobChange, JobDetail, JobLinks, JobsQuery, Key, ListedJob, Outcome, Pages, Purge, Queue, QueueName, QueuePolicy,
-    Result, SetKeyTtl, System, Target, TwinSearch, Writer, async_trait,
+    Add, AddEdits, AddRequest, AddResult, AddsMode, Backend, Capabilities, Capability, Error, ErrorKind, Failing,
+    IdentityCheck, Job, JobAction, JobChange, JobDetail, JobLinks, JobsQuery, Key, ListedJob, LogSelection,
+    OriginalAdd, Outcome, Pages, PreparedAdd, Purge, Queue, QueueName, QueuePolicy, Result, SetKeyTtl, System, Target,
+    TwinSearch, Writer, async_trait,
 };
 use onceover_broker::{BrokerDown, BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, QueueCommand};
@@ -29,8 +31,8 @@ use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::JobId;
 use std::sync::Arc;
 
-/// Reads single items, and what a plan or a search for copies needs. The UI's lists come from the engine's indexes, and its adds and payload edits have
-/// MessagePack values and options that [`Writer`] cannot express.
+/// Reads single items, and what a plan or a search for copies needs. The UI's lists come from the engine's indexes, and its payload edits have
+/// MessagePack values that [`Writer`] cannot express.
 pub struct CoreBackend(pub BrokerHandle);
 
 const NOT_THROUGH_BACKEND: &str = "The local broker does not serve this request through its backend.";
@@ -77,8 +79,8 @@ impl Backend for CoreBackend {
     }
 
     fn capabilities(&self) -> Capabilities {
-        use Capability::{Add, EditData, LiveAdds, LiveCapture, Replay, Requeue, RunSchedule, Schedules};
-        let missing = [Add, EditData, LiveAdds, LiveCapture, Replay, Requeue, RunSchedule, Schedules];
+        use Capability::{EditData, LiveAdds, LiveCapture, Requeue, Schedules};
+        let missing = [EditData, LiveAdds, LiveCapture, Requeue, Schedules];
         missing.into_iter().fold(Capabilities::all(), |all, missing| all.without(missing, NOT_THROUGH_BACKEND))
     }
 
@@ -198,6 +200,30 @@ impl Writer for CoreBackend {
 
     async fn remove_flow(&self, jobs: &[Job]) -> Result<Outcome> {
         flows::remove(&self.0, jobs).await
+    }
+
+    async fn logged_requests(&self, selection: LogSelection<'_>) -> Result<Vec<OriginalAdd>> {
+        requests::logged(&self.0, selection).await
+    }
+
+    async fn rebuild_add(&self, job: &Job, _with_data: bool) -> Result<OriginalAdd> {
+        requests::rebuild(&self.0, job).await
+    }
+
+    async fn schedule_template(&self, _queue: &QueueName, id: &str) -> Result<OriginalAdd> {
+        Ok(requests::template(&self.0, id).await?.1)
+    }
+
+    async fn prepare_add(&self, base: &AddRequest, edits: &AddEdits) -> Result<PreparedAdd> {
+        requests::prepare(&self.0, base, edits).await
+    }
+
+    async fn add(&self, request: &AddRequest) -> Result<AddResult> {
+        requests::send(&self.0, request).await
+    }
+
+    async fn add_flow(&self, adds: &[OriginalAdd], is_dry_run: bool) -> Result<Vec<AddResult>> {
+        requests::send_flow(&self.0, adds, is_dry_run).await
     }
 
     async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<()> {

@@ -1,6 +1,5 @@
 //! Checks which actions a local job allows. The rules that all servers share are in [`JobAction::job_refusal`].
 
-use crate::query::data::{can_replay, full_payload};
 use crate::query::key_alerts::KeyInspector;
 use onceover_backend::{JobAction, JobChange, JobLinks, JobState};
 use onceover_broker::CoreView;
@@ -32,10 +31,7 @@ pub fn refusal(core: &CoreView<'_>, action: Action, job: &Job) -> Option<String>
             .is_none()
             .then(|| "The job's worker is still connected.".to_owned()),
         (Action::Return, _) => only("active jobs can be moved back to waiting"),
-        (Action::Replay, _) => match core.add_log.creator(job.generation) {
-            Some(entry) => can_replay(entry, full_payload(core, entry).is_some()).reason,
-            None => Some("The add that created this job is no longer in the add log.".to_owned()),
-        },
+        (Action::Replay, _) => shared(JobAction::Replay),
         _ => shared(JobAction::Change(JobChange::Remove)),
     }
 }

@@ -205,7 +205,7 @@ pub async fn detail(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiE
         let entry = find(core, &id)?;
         let row = row(entry, &facts(core, entry, None, None)?);
         let spec = entry.decided().map(|record| record.add.spec.clone());
-        let mut can = Vec::from_iter(crate::adds::flow::status(core.add_log, entry.seq));
+        let mut can = Vec::from_iter(onceover_actions::ui::flow_replay::status(&entry.trace()));
         if !can.is_empty() {
             can.push(ActionStatus::new(
                 Action::Replay,

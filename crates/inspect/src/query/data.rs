@@ -8,11 +8,14 @@ use onceover_explain::api::view::{Action, ActionStatus};
 use onceover_explain::text::words;
 
 /// Returns an add's complete payload. If the log truncated it, reads it from the job that the add created, provided
-/// that job still exists.
+/// that job still exists and has not been edited.
 pub fn full_payload(core: &CoreView<'_>, entry: &AddEntry) -> Option<Payload> {
     let record = entry.decided()?;
     if !entry.is_truncated() {
         return record.add.data.clone();
+    }
+    if entry.record.as_ref().is_some_and(|record| record.edited_data.is_some()) {
+        return None;
     }
     let created = record.decision.generation.filter(|_| !words::is_deduplicated(record.decision.code))?;
     job_data(core, created).filter(|data| data.len() == entry.data_bytes)

@@ -216,7 +216,7 @@ impl LocalServer {
         RedisPortView {
             shared: self.broker().redis_address().is_some(),
             port: status.extra_address.map(|address| address.port()),
-            add_options: onceover_inspect_remote::add_options(onceover_backend::System::BullMq),
+            add_options: onceover_actions::ui::add_form::add_options(onceover_backend::System::BullMq),
             warning: combine::join_notes(warnings),
             ..RedisPortView::default()
         }

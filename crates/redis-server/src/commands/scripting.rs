@@ -16,7 +16,7 @@ fn split_keys(args: Args) -> Result<(Args, Args), Error> {
     args[3..].split_at_checked(count).ok_or(Error::fixed("ERR Number of keys can't be greater than number of args"))
 }
 
-/// Handles `ONCEOVER QUEUES` and `ONCEOVER ADDS AFTER|BEFORE number count [queue]`.
+/// Handles `ONCEOVER QUEUES` and `ONCEOVER ADDS AFTER|BEFORE number count [queue [job timestamp]]`.
 pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
     let database = state.client().db;
     state.client().is_inspector = true;
@@ -33,9 +33,14 @@ pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
     if !is(args[1], "adds") {
         return Err(subcommand_error(state, "onceover", args, &["adds"]));
     }
+    let mut job = None;
     let (direction, start, count, queue) = match args[2..] {
         [direction, start, count] => (direction, start, count, None),
         [direction, start, count, queue] => (direction, start, count, Some(queue)),
+        [direction, start, count, queue, id, timestamp] => {
+            job = Some((String::from_utf8_lossy(id).into_owned(), number::integer(timestamp)?));
+            (direction, start, count, Some(queue))
+        }
         _ => return Err(Error::arity("onceover|adds")),
     };
     let is_ascending = match direction {
@@ -46,7 +51,7 @@ pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
     let count = usize::try_from(number::integer(count)?).map_err(|_| Error::NOT_INTEGER)?;
     let (queue, start) =
         (queue.map(|queue| local_id(database, queue)), number::integer(start)?.try_into().unwrap_or(0));
-    let request = PageRequest { database, queue, is_ascending, start, count };
+    let request = PageRequest { database, queue, is_ascending, start, count, job };
     state
         .observer
         .as_ref()

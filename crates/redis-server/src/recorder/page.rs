@@ -19,6 +19,8 @@ pub struct PageRequest {
     pub(crate) is_ascending: bool,
     pub(crate) start: u64,
     pub(crate) count: usize,
+    /// Selects only the add that created the queue's job with this ID and timestamp.
+    pub(crate) job: Option<(String, i64)>,
 }
 
 impl PageRequest {
@@ -38,6 +40,9 @@ impl PageRequest {
     }
 
     fn select(&self, log: &AddLog) -> Vec<AddEntry> {
+        if let Some((queue, (id, timestamp))) = self.queue.as_ref().zip(self.job.as_ref()) {
+            return Vec::from_iter(log.confirmed_creator(queue, id, *timestamp).cloned());
+        }
         let entries: &mut dyn Iterator<Item = &AddEntry> =
             if self.is_ascending { &mut log.after(self.start) } else { &mut log.before(self.start) };
         let is_wanted = |add: &&Arc<ScriptedAdd>| {

@@ -3,7 +3,7 @@
 use crate::ui::details::DetailSource;
 use onceover_backend::{Add, Backend, BoxFuture, Capability, Decision, ErrorKind, JobState, Key, KeyKind, StuckReason};
 use onceover_engine::model::key::DecisionCode;
-use onceover_explain::api::view::{ActionStatus, AddDetail, AddRow, ApiError, Fact, KeySnapshot, Named, Text};
+use onceover_explain::api::view::{Action, ActionStatus, AddDetail, AddRow, ApiError, Fact, KeySnapshot, Named, Text};
 use onceover_explain::text::decision::{Deferral, KeyChange, Since, advice, advised_trial};
 use onceover_explain::text::key::stuck_cause;
 use onceover_explain::text::words::decision_code;
@@ -46,7 +46,10 @@ pub struct Present {
 pub fn open(source: &dyn DetailSource, seq: u64) -> BoxFuture<'_, Result<AddDetail, ApiError>> {
     Box::pin(async move {
         let revision = source.snapshot().revision;
-        let OpenedAdd { add, mut row, values, present, can } = source.read_add(seq).await?;
+        let OpenedAdd { add, mut row, values, present, mut can } = source.read_add(seq).await?;
+        let replayed = Add { job: if present.is_id_reused { None } else { add.job.clone() }, ..add.clone() };
+        can.push(ActionStatus::new(Action::Replay, source.backend().replay_refusal(&replayed).await));
+        can.extend(crate::ui::flow_replay::status(&add.trace));
         let is_job_gone = add.job.is_some() && present.state == JobState::Gone;
         let is_replayed = present.is_replayed;
         let mut since = None;

@@ -38,6 +38,12 @@ pub fn open(source: &dyn DetailSource, id: String) -> BoxFuture<'_, Result<JobDe
         let blocker = find_blocker(source, &opened).await;
         let mut view = describe(opened, &Snapshot { revision, ..source.snapshot() });
         view.can = with_others(view.can, statuses);
+        if view.in_flow
+            && let Some(seq) = view.add_seq
+            && let Ok(add) = source.listed_add(seq).await
+        {
+            view.can.extend(crate::ui::flow_replay::status(&add.trace));
+        }
         match blocker {
             Ok(blocker) => view.blocker = blocker,
             Err(error) => view.note = Some(format!("Cannot check whether a child has failed. {}", error.message)),

@@ -9,7 +9,7 @@ pub mod why;
 
 use crate::ui::RowSource;
 use crate::why::server::Known;
-use onceover_backend::{Key, QueueName, async_trait};
+use onceover_backend::{Add, Key, QueueName, async_trait};
 use onceover_explain::api::view::{ActionStatus, ApiError};
 
 /// Finds the item that the UI names. All related items are read through the source's backend.
@@ -30,6 +30,9 @@ pub trait DetailSource: RowSource {
     async fn read_key(&self, queue: &str, text: &str, is_job_id: bool) -> Result<Option<key::OpenedKey>, ApiError>;
 
     async fn read_add(&self, seq: u64) -> Result<add::OpenedAdd, ApiError>;
+
+    /// Returns the add with this number in the UI's list. It has no job if another one is known to have taken that ID.
+    async fn listed_add(&self, seq: u64) -> Result<Add, ApiError>;
 
     async fn known(&self, text: &str) -> Result<Known, ApiError>;
 

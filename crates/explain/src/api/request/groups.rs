@@ -5,8 +5,8 @@
 use super::{
     AddsQuery, CleanRequest, ConnectionDraft, ExportRequest, GroupPause, HistoryQuery, HotspotsQuery, JobPart,
     JobSelection, JobsQuery, KeyHistoryQuery, KeyRef, KeySelection, KeyTtl, KeysQuery, LimitChange, NewAdd, NewWebhook,
-    OpenConnection, PlaygroundAction, QueueRef, RecentConnection, ReplayJob, ScheduleAct, ScheduleRef, SchedulesQuery,
-    SetRule, StartRun, WebhookAct, WhatIfQuery,
+    OpenConnection, PlaygroundAction, QueueRef, RecentConnection, ScheduleAct, ScheduleRef, SchedulesQuery, SetRule,
+    StartRun, WebhookAct, WhatIfQuery,
 };
 use crate::api::scenario::RuleSet;
 use crate::api::view::{Action, AlertCause, ConfigureQueue, ServerFields, SettingChange};
@@ -57,22 +57,7 @@ pub enum QueueQuery {
     },
     /// Returns a `JobsPreview`. `action` is `retry`, `remove`, `promote` or `return`. On the local broker, it can also be `fail`, or
     /// `drain` or `obliterate` for the selection's queue.
-    JobsPreview {
-        action: Action,
-        jobs: JobSelection,
-        /// For `replay` on a connection, the number of the add to replay. The selection is that add's job.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[cfg_attr(test, ts(optional))]
-        add: Option<u64>,
-        /// For `replay` on a connection, the edited payload, from which a rule derives the key.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[cfg_attr(test, ts(optional))]
-        data_text: Option<String>,
-        /// For `replay` on a connection, the edited name and options.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[cfg_attr(test, ts(optional))]
-        edited: Option<Box<NewAdd>>,
-    },
+    JobsPreview { action: Action, jobs: JobSelection },
     /// Returns the `ChangePreview` of a `removeFlow`.
     RemoveFlowPreview { id: String },
     /// Returns the `ChangePreview` of a `runSchedule`.
@@ -91,6 +76,17 @@ pub enum QueueQuery {
     Schedules(SchedulesQuery),
     /// Parses a PUSH command and returns an `AddRead`. `origin` is the logged add that the payload was copied from.
     ReadAdd { text: String, origin: Option<u64> },
+    /// Returns the `DraftView` that replays the add `seq`, or else the add of the job `id`.
+    Draft {
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(optional))]
+        seq: Option<u64>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(optional))]
+        id: Option<String>,
+    },
+    /// Returns the `ChangePreview` of a `replayFlow`.
+    ReplayFlowPreview { seq: u64 },
     /// Returns a `DryRun`: the decision that this add would get now.
     DryRun(Box<NewAdd>),
     /// Returns a `CleanPreview`.
@@ -140,7 +136,11 @@ pub enum QueueAction {
         action: Action,
         jobs: JobSelection,
     },
-    /// Sends an add, which is decided like a client's.
+    /// Sends the flow of this add again.
+    ReplayFlow {
+        seq: u64,
+    },
+    /// Sends an add or a replay, which is decided like a client's. With a `DryRun`'s plan, it deletes exactly what that named.
     SendAdd(Box<NewAdd>),
     /// Replaces the payload of a job. `generation` and `dataMark` must match the current `JobDetail`.
     EditJobData {
@@ -192,12 +192,8 @@ pub enum BrokerQuery {
     Run,
     /// Returns an `ExportPart` of the add log.
     ExportAdds(ExportRequest),
-    /// Returns a logged add as a `DraftView` for the composer.
-    Draft { seq: u64 },
     /// Returns the `JobDetail` of a removed job: the newest one with this ID, or for `removed:SEQ` the one that this add created.
     JobRecord { id: String },
-    /// Returns the `ChangePreview` of a `replayFlow`.
-    ReplayFlowPreview { seq: u64 },
     /// Returns the `AttentionView`, most severe first.
     #[serde(rename = "attention")]
     KeyAlerts,
@@ -224,10 +220,6 @@ pub enum BrokerQuery {
 pub enum BrokerAction {
     /// Changes a key's TTL. Refused if the owner or its generation has changed.
     SetKeyWindow(KeyTtl),
-    /// Sends a logged add again with the same options.
-    ReplayAdd {
-        seq: u64,
-    },
     /// Sends an add repeatedly over separate connections. The run continues if the UI is closed.
     StartRun(StartRun),
     StopRun {
@@ -242,10 +234,6 @@ pub enum BrokerAction {
     /// Fails a job permanently, even if it has attempts left. Later reports from its worker are ignored.
     FailJob {
         id: String,
-    },
-    /// Sends the adds of the BullMQ flow that this logged add belongs to again.
-    ReplayFlow {
-        seq: u64,
     },
     /// Removes a queue's waiting and delayed jobs.
     DrainQueue(QueueRef),
@@ -283,8 +271,6 @@ pub enum ConnectionRequest {
     /// Reads the server's latest changes and returns a `PollResult`. A connection reads nothing unless it is polled.
     #[serde(rename = "look")]
     Poll,
-    /// Sends a job's add again.
-    ReplayJob(ReplayJob),
     /// Starts live capture for this long, or stops it if `forMs` is absent. Starting it needs write permission.
     #[serde(rename = "watch")]
     Capture { for_ms: Option<u64> },

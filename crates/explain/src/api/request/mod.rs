@@ -36,27 +36,6 @@ pub use webhooks::{NewWebhook, WebhookAct, WebhookVerb};
 
 pub use crate::api::scenario::Scenario;
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS))]
-#[serde(rename_all = "camelCase")]
-pub struct ReplayJob {
-    pub id: String,
-    /// A replacement payload, as JSON.
-    pub data_text: Option<String>,
-    /// The preview's `original`, after the user has edited it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
-    pub edited: Option<Box<NewAdd>>,
-    /// Sets `replace`. The value is the preview's `replaceable` job, and no other job is deleted.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
-    pub replaces: Option<String>,
-    /// Whether the user has removed the preview's `blockingJob`. The replay then uses the preview's copy of that job.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
-    pub after_removal: Option<bool>,
-}
-
 /// Names the key or job ID whose history is requested.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]

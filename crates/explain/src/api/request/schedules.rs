@@ -54,8 +54,6 @@ pub struct ScheduleAct {
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub enum ScheduleVerb {
-    /// Adds the schedule's job now, without changing its next run.
-    Run,
     /// Deletes the schedule and keeps the jobs that it created.
     Delete,
 }

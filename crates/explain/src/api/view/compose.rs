@@ -5,15 +5,18 @@ use crate::api::request::NewAdd;
 use onceover_engine::model::key::DecisionCode;
 use serde::{Deserialize, Serialize};
 
-/// A logged add, ready to be edited and sent again.
+/// An earlier add, ready to be edited and sent again.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]
 pub struct DraftView {
     pub revision: u64,
-    /// Has `origin` set and no `dataText`.
+    /// Has `source` set and no `dataText`.
     pub add: NewAdd,
+    pub data_text: String,
     pub data_bytes: u64,
+    /// Why the add cannot be replayed. It can still be copied as code.
+    pub refusal: Option<String>,
     /// The ways in which a replay differs from the original add.
     pub notes: Vec<String>,
 }
@@ -56,15 +59,18 @@ pub struct DryRun {
     pub data_bytes: Option<u64>,
     /// Explains each option that has no effect.
     pub notes: Vec<String>,
-    /// Present if a remote server's facts leave the decision open. `decision` and `chip` are then placeholders.
+    /// The work that the add would delete or repeat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
-    pub uncertain: Option<bool>,
+    pub warning: Option<String>,
+    /// Identifies what the add would delete. `sendAdd` sends it back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub plan: Option<String>,
     /// The ID of the unfinished job that the add would delete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub replaces: Option<String>,
-    /// Set only by the local broker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub blocking_key: Option<BlockingKey>,
@@ -84,7 +90,7 @@ pub struct DryRun {
 pub struct BlockingKey {
     pub queue: String,
     pub key: String,
-    /// The owner's ID, if `replace` would replace it. As the `plan` of a `sendAdd`, it keeps the add from deleting another job.
+    /// The owner's ID, if `replace` would replace it.
     pub replaceable: Option<String>,
 }
 

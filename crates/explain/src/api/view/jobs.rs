@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{ActionStatus, BlockingKey, Chip, JobState, LifeSpan, Named, Strategy, Text};
-use crate::api::request::{JobPart, NewAdd};
+use super::{ActionStatus, JobState, LifeSpan, Named, Strategy, Text};
+use crate::api::request::JobPart;
 
 /// A page of jobs. Processing order is by state and then by queue: active, ready (next to run first), delayed (soonest first),
 /// waiting for children, failed and completed (newest first).
@@ -306,10 +306,6 @@ pub struct JobsPreview {
     pub note: Option<String>,
     /// Identifies these jobs in their current states. The confirmation sends it back.
     pub plan: String,
-    /// Set only for a replay.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
-    pub prediction: Option<ReplayPrediction>,
 }
 
 /// The preview of a change to a flow or a schedule.
@@ -326,28 +322,4 @@ pub struct ChangePreview {
     pub warning: Option<String>,
     /// The confirmation sends this back.
     pub plan: Option<String>,
-}
-
-/// What a replay would do now.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS))]
-#[serde(rename_all = "camelCase")]
-pub struct ReplayPrediction {
-    /// The original name, job ID, delay, key and deduplication options.
-    pub original: Box<NewAdd>,
-    pub why: String,
-    pub headline: String,
-    pub reason: String,
-    /// Whether the replay would certainly create no job.
-    pub is_duplicate: bool,
-    /// Absent if the decision is uncertain.
-    pub chip: Option<Chip>,
-    pub blocking_key: Option<BlockingKey>,
-    /// The job that already has the add's job ID.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional))]
-    pub blocking_job: Option<String>,
-    /// Whether releasing `blockingKey` or removing `blockingJob` can neither repeat work nor lose any.
-    #[serde(default)]
-    pub is_safe_to_unblock: bool,
 }

@@ -47,7 +47,7 @@ pub use flow::{FlowJob, FlowView, LifeSpan};
 pub use history::{DuplicatedKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};
 pub use jobs::{
     BlockingJob, ChangePreview, Family, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage,
-    JobsPreview, LogLine, NotLoaded, Relative, Removal, ReplayPrediction, SearchMatch, TimeEntry,
+    JobsPreview, LogLine, NotLoaded, Relative, Removal, SearchMatch, TimeEntry,
 };
 pub use keys::{
     KeyAlert, KeyAlertCode, KeyAlertGroup, KeyAlertsView, KeyCounts, KeyDetail, KeyGroup, KeyKind, KeyRow, KeyWorker,

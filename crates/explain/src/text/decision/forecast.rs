@@ -2,7 +2,7 @@
 
 use crate::text::key::holder;
 use onceover_backend::{JobState, Prediction};
-use onceover_engine::model::key::DecisionCode;
+use onceover_engine::model::key::{DecisionCode, Outcome};
 
 /// Returns the decision as a sentence.
 pub fn predicted_headline(prediction: &Prediction) -> &'static str {
@@ -33,13 +33,19 @@ pub fn predicted_headline(prediction: &Prediction) -> &'static str {
         {
             "This add will be deduplicated, because BullMQ replaces only delayed jobs."
         }
-        DecisionCode::ExistingKey | DecisionCode::ExistingJobId => "This add will be deduplicated.",
-        _ => "This add will create a job.",
+        decision => match decision.outcome() {
+            Outcome::Created => "This add will create a job.",
+            Outcome::Deduplicated => "This add will be deduplicated.",
+            Outcome::Rejected => "This add will be rejected.",
+        },
     }
 }
 
 /// Returns the facts on which the decision rests.
 pub fn predicted_reason(prediction: &Prediction) -> String {
+    if let Some(record) = &prediction.record {
+        return super::prediction(record).reason();
+    }
     let add = &prediction.add;
     if let Some(held) = &prediction.held {
         let has_rule_key = add.is_from_rule && prediction.decision != DecisionCode::ExistingJobId;

@@ -119,6 +119,9 @@ fn logged(add: Add, is_short: bool) -> Explanation {
 
 /// Describes the decision for an add or a replay that the user sent.
 pub fn add_result_sentence(result: &AddResult) -> String {
+    if let Some((_, explanation)) = &result.logged {
+        return explanation.clone();
+    }
     let job = job_phrase(&result.job);
     match &result.decision {
         Decision::Created => format!("Created {job}."),

@@ -1,12 +1,13 @@
-//! Converts the composer's add to a job for a backend. An option that would be ignored is an error.
+//! Converts between the composer's form and a backend's request. An option that would be ignored is an error.
 
-use onceover_actions::adds::compact_payload;
-use onceover_backend::{NewJob, QueueSystem, RetryDelay, System};
-use onceover_explain::api::new_add::{BackoffKind, NewAdd};
-use onceover_explain::compose::check::Invalid;
+use crate::adds::compact_payload;
+use onceover_backend::{AddEdits, AddRequest, NewJob, QueueSystem, RetryDelay, System};
+use onceover_explain::api::new_add::{BackoffKind, BackoffOptions, NewAdd};
+use onceover_explain::compose::check::{Invalid, parse_command};
+use onceover_explain::compose::send;
 use serde_json::json;
 
-/// The fields of [`NewAdd`] that backends accept besides the queue, the name and the payload.
+/// The fields of [`NewAdd`] that the other servers accept besides the queue, the name and the payload.
 const ADD_OPTIONS: [&str; 14] = [
     "jobId",
     "dedupId",
@@ -29,18 +30,59 @@ const NEEDS_KEY: &str = "has no effect without a deduplication key.";
 pub fn add_options(system: System) -> Vec<String> {
     let lacking: &[&str] = match system {
         System::BullMq => &[],
-        System::Onceover => &["reschedule"],
+        System::Onceover => {
+            let all = json!(NewAdd::default()).as_object().cloned().unwrap_or_default();
+            return all.into_iter().map(|(name, _)| name).filter(|name| name != "reschedule").collect();
+        }
         System::Bunqueue => &["keepLastIfActive", "reschedule"],
         System::Bull => &["extend", "replace", "keepLastIfActive", "reschedule"],
     };
     ADD_OPTIONS.into_iter().filter(|option| !lacking.contains(option)).map(str::to_owned).collect()
 }
 
-/// Returns the fields that a replay can edit.
-pub fn editable(queue: String, job: &NewJob) -> NewAdd {
+/// Returns the request to start from and the edits that turn it into the draft. `base` is the original request of a replay, or else empty.
+pub fn to_request(system: System, mut base: AddRequest, add: &NewAdd) -> Result<(AddRequest, AddEdits), Invalid> {
+    // The form has every option of an Onceover broker.
+    if system == System::Onceover {
+        base.options = Some(send::fields(add)?);
+        base.job.id = add.job_id.clone().filter(|id| !id.is_empty());
+        return Ok((base, AddEdits { data: add.data_text.clone(), job: None }));
+    }
+    let is_replay = base.options.is_some();
+    let options = NewAdd { origin: None, source: None, queue: String::new(), data_text: None, ..add.clone() };
+    let job = if is_replay && options == of_job(&base.job) { None } else { Some(convert(add)?) };
+    let data = match add.data_text.as_deref().map(str::trim) {
+        None if is_replay => None,
+        // This is what BullMQ and Bull store for a job without a payload.
+        None | Some("") => Some("{}".to_owned()),
+        Some(text) => Some(compact_payload(text).map_err(|error| Invalid::new("data", error.message))?),
+    };
+    Ok((base, AddEdits { data, job }))
+}
+
+/// Returns the form for a request, without its queue and payload.
+pub fn of_request(system: System, request: &AddRequest) -> Result<NewAdd, String> {
+    if system != System::Onceover {
+        return Ok(of_job(&request.job));
+    }
+    let parsed = parse_command(request.options.as_deref().unwrap_or_default(), None);
+    parsed.add.ok_or(parsed.error.unwrap_or_default())
+}
+
+fn of_job(job: &NewJob) -> NewAdd {
+    let kind = |kind| if kind == "fixed" { BackoffKind::Fixed } else { BackoffKind::Exponential };
     NewAdd {
-        queue,
         name: job.name.clone(),
+        priority: job.priority,
+        attempts: job.attempts,
+        backoff: job.backoff.map(|backoff| BackoffOptions {
+            kind: backoff.kind.map(kind),
+            delay_ms: backoff.delay_ms,
+            max_delay_ms: None,
+        }),
+        lifo: job.lifo,
+        remove_on_complete: job.remove_on_complete,
+        remove_on_fail: job.remove_on_fail,
         job_id: job.id.clone(),
         delay_ms: job.delay_ms,
         dedup_id: job.key.clone(),
@@ -53,24 +95,13 @@ pub fn editable(queue: String, job: &NewJob) -> NewAdd {
     }
 }
 
-pub fn convert(add: &NewAdd) -> Result<NewJob, Invalid> {
+fn convert(add: &NewAdd) -> Result<NewJob, Invalid> {
     let is_local = QueueSystem::split_local_id(&add.queue).0 != QueueSystem::Bunqueue;
     check_options(add, is_local)?;
-    let data = match add.data_text.as_deref().map(str::trim) {
-        None if add.origin.is_some() && is_local => {
-            return Err(invalid("data", "must be given for a BullMQ or Bull queue."));
-        }
-        None if add.origin.is_some() => {
-            return Err(invalid("data", "must be given, because this server has no add log."));
-        }
-        // This is what BullMQ and Bull store for a job without a payload.
-        None | Some("") => "{}".to_owned(),
-        Some(text) => compact_payload(text).map_err(|error| Invalid::new("data", error.message))?,
-    };
     let kind = |kind| if kind == BackoffKind::Fixed { "fixed" } else { "exponential" };
     Ok(NewJob {
         name: add.name.clone(),
-        data,
+        data: String::new(),
         id: add.job_id.clone().filter(|id| !id.is_empty()),
         delay_ms: add.delay_ms,
         priority: add.priority,
@@ -118,7 +149,14 @@ fn unsupported_option(add: &NewAdd) -> Option<String> {
     if add.backoff.is_some_and(|backoff| backoff.max_delay_ms.is_some()) {
         return Some("backoff.maxDelay".to_owned());
     }
-    let options = NewAdd { origin: None, queue: String::new(), name: String::new(), data_text: None, ..add.clone() };
+    let options = NewAdd {
+        origin: None,
+        source: None,
+        queue: String::new(),
+        name: String::new(),
+        data_text: None,
+        ..add.clone()
+    };
     let (options, defaults) = (json!(options), json!(NewAdd::default()));
     let mut set = options.as_object()?.iter().filter(|(name, value)| defaults[name] != **value && *value != "");
     let (name, _) = set.find(|(name, _)| !ADD_OPTIONS.contains(&name.as_str()))?;

@@ -4,8 +4,8 @@ use super::*;
 
 #[test]
 fn a_repeating_add_warns_about_a_second_series() {
-    let request = serde_json::json!({ "type": "dryRun", "queue": "q", "dataText": "1", "repeat": { "everyMs": 1_000, "count": 0 } });
-    let notes = &crate::testing::TestBroker::new().call(request)["notes"];
+    let add = serde_json::from_value(serde_json::json!({ "repeat": { "everyMs": 1_000 } })).unwrap();
+    let notes = of_options(&add, true);
     assert_eq!(notes[0], "This add starts a new series of repeating jobs. Any existing series continues.");
 }
 
@@ -26,6 +26,6 @@ fn ineffective_options_get_a_note() {
         (NewAdd { ttl_ms: Some(0), ..key }, vec!["With a `ttl` of 0, the key is not held."]),
     ];
     for (add, expected) in table {
-        assert_eq!(notes(&add), expected);
+        assert_eq!(of_options(&add, true), expected);
     }
 }

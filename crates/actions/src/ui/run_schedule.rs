@@ -1,0 +1,52 @@
+//! Adds one job from the template of a schedule.
+
+use crate::adds::Warnings;
+use crate::ui::details::DetailSource;
+use onceover_backend::{AddJob, Backend, Capability, Plan};
+use onceover_engine::model::key;
+use onceover_explain::api::request::ScheduleRef;
+use onceover_explain::api::result::Outcome;
+use onceover_explain::api::view::{ApiError, ApiErrorCode, ChangePreview};
+use onceover_explain::query::plan_store::Subject;
+use onceover_explain::text::decision::predicted_sentences;
+use onceover_explain::text::plan::joined;
+use onceover_explain::text::words::code;
+
+pub async fn preview(source: &dyn DetailSource, schedule: ScheduleRef) -> Result<ChangePreview, ApiError> {
+    let plan = plan(source, &schedule).await?;
+    let name = code(&plan.request.job.name);
+    let mut text = match plan.prediction.decision.outcome() {
+        key::Outcome::Created => format!("One {name} job is added now, with the schedule's payload and options."),
+        key::Outcome::Deduplicated => format!("One {name} add is sent now, with the schedule's payload and options."),
+        key::Outcome::Rejected => {
+            return Err(ApiError::new(ApiErrorCode::Refused, predicted_sentences(&plan.prediction)));
+        }
+    };
+    text += " The next scheduled run is not affected.";
+    if plan.prediction.held.is_some() {
+        text += &format!(" {}", predicted_sentences(&plan.prediction));
+    }
+    let warning = joined(Warnings::read(source.backend(), &plan, true).await?.all());
+    Ok(ChangePreview {
+        text,
+        warning,
+        plan: Some(source.plans().schedule_runs.insert(Subject::Schedule(schedule), 1, plan)),
+        ..ChangePreview::default()
+    })
+}
+
+pub async fn apply(source: &dyn DetailSource, plan_id: Option<&str>, schedule: ScheduleRef) -> Outcome {
+    // The plan remains available until changes are allowed.
+    source.backend().check_write(Capability::RunSchedule)?;
+    let plan = match source.plans().schedule_runs.take(plan_id, &Subject::Schedule(schedule.clone()))? {
+        Some(plan) => plan,
+        None => plan(source, &schedule).await?,
+    };
+    super::adds::apply(source, plan).await
+}
+
+async fn plan(source: &dyn DetailSource, schedule: &ScheduleRef) -> Result<Plan<AddJob>, ApiError> {
+    // A bunqueue schedule can exist before its queue does.
+    let target = source.backend().add_target(&source.queue_name(&schedule.queue)).await?;
+    Ok(source.backend().plan_schedule_run(&target.queue, &schedule.name).await?)
+}

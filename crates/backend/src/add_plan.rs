@@ -1,0 +1,122 @@
+//! The plan of every single add: a new job, a replay, or a schedule's run. It names what the add would delete, and is not applied if the add
+//! would delete anything else.
+
+use crate::{
+    AddEdits, AddRequest, AddResult, Backend, BoxFuture, Capability, Guarded, Job, JobState, NewJob, OriginalAdd, Plan,
+    Prediction, QueueName, Refusal, Result,
+};
+
+/// Displays as a sentence.
+#[derive(Clone, Debug, PartialEq, Eq, strum::Display)]
+pub enum Loss {
+    /// `replace` deletes the job with this ID, which holds the key.
+    #[strum(to_string = "The add has `replace`, so it deletes job `{0}`, which holds the key.")]
+    Owner(String),
+    /// Like `Owner`, but the key and `replace` come from the queue's rule.
+    #[strum(to_string = "The queue's rule has `replace`, so the add deletes job `{0}`, which it duplicates.")]
+    OwnerUnderRule(String),
+    /// `keepLastIfActive` overwrites the deferred add that has this [`Key::deferred_version`](crate::Key::deferred_version).
+    #[strum(to_string = "The add overwrites a deferred add, whose payload has not run.")]
+    DeferredAdd(Option<String>),
+    /// The new job takes the ID of this finished job.
+    #[strum(to_string = "A new job reuses the ID `{0}`, which deletes the {1} job with that ID.")]
+    FinishedJob(String, JobState),
+    /// BullMQ makes the key permanent if `keepLastIfActive` meets `ttl` and `extend`.
+    #[strum(
+        to_string = "The add removes the key's TTL, because it combines `keepLastIfActive` with `ttl` and `extend`. If the key's job has finished, the key then never expires."
+    )]
+    KeyTtl,
+}
+
+/// Adds a job, and creates the queue if necessary. Only [`Guarded::plan_request`] creates one.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct AddJob {
+    /// Exactly what is sent.
+    pub request: AddRequest,
+    /// The decision at the time of the preview.
+    pub prediction: Prediction,
+    /// The job by which the user selected a replay, and whether its payload matters.
+    pub(crate) selected: Option<(Box<Job>, bool)>,
+}
+
+impl Plan<AddJob> {
+    /// Applies the plan only while this job exists, and with `has_its_payload` only while that is unchanged.
+    #[must_use]
+    pub fn selected_by(mut self, job: &Job, has_its_payload: bool) -> Plan<AddJob> {
+        self.change.selected = Some((Box::new(job.clone()), has_its_payload));
+        self
+    }
+}
+
+impl OriginalAdd {
+    /// Fails if the add cannot be replayed with these edits.
+    pub fn check(&self, edits: &AddEdits) -> Result<(), Refusal> {
+        match &self.refusal {
+            Some(refusal) => Err(refusal.clone()),
+            None if !self.has_payload && edits.data.is_none() => Err(Refusal::NoPayload),
+            None => Ok(()),
+        }
+    }
+}
+
+impl Guarded {
+    /// Plans to send `base` with these edits. Fails if the server is known to reject the add.
+    pub fn plan_request<'a>(
+        &'a self,
+        base: &'a AddRequest,
+        edits: &'a AddEdits,
+    ) -> BoxFuture<'a, Result<Plan<AddJob>>> {
+        Box::pin(async move {
+            self.capabilities().require(Capability::Add)?;
+            let prepared = self.read(self.backend.prepare_add(base, edits)).await?;
+            let prediction = self.predict_add(&prepared).await?;
+            Ok(self.plan(AddJob { request: prepared.request, prediction, selected: None }))
+        })
+    }
+
+    pub async fn plan_add(&self, queue: QueueName, mut job: NewJob) -> Result<Plan<AddJob>> {
+        let edits = AddEdits { data: Some(std::mem::take(&mut job.data)), job: Some(job) };
+        self.plan_request(&AddRequest { queue, ..AddRequest::default() }, &edits).await
+    }
+
+    /// Plans to add one job from a schedule's template. The schedule's next run is not changed.
+    pub async fn plan_schedule_run(&self, queue: &QueueName, id: &str) -> Result<Plan<AddJob>> {
+        self.capabilities().require(Capability::RunSchedule)?;
+        let template = self.read(self.backend.schedule_template(queue, id)).await?;
+        let edits = AddEdits::default();
+        template.check(&edits)?;
+        self.plan_request(&AddRequest { schedule: Some(id.to_owned()), ..template.request }, &edits).await
+    }
+
+    /// Sends a planned add. The inner error says what has changed since the preview, in which case nothing was sent.
+    pub fn add(&self, plan: Plan<AddJob>) -> BoxFuture<'_, Result<Result<AddResult, &'static str>>> {
+        Box::pin(async move {
+            let plan = self.open(plan, Capability::Add).await?;
+            if let Some(change) = self.counted_error(self.change_since(&plan).await)? {
+                return Ok(Err(change));
+            }
+            self.write_one(Capability::Add, self.backend.add(&plan.request)).await.map(Ok)
+        })
+    }
+
+    async fn change_since(&self, plan: &AddJob) -> Result<Option<&'static str>> {
+        if let Some((job, has_its_payload)) = &plan.selected {
+            let current = self.job(&job.queue.to_string(), &job.id).await?.map(|detail| detail.job);
+            if !current
+                .is_some_and(|now| now.added_at == job.added_at && (!has_its_payload || now.may_have_data_of(job)))
+            {
+                return Ok(Some("The job was edited or removed after it was loaded."));
+            }
+        }
+        // The queue's rule or library may have changed too.
+        let prepared = self.read(self.backend.prepare_add(&plan.request, &AddEdits::default())).await?;
+        let can_reuse_id = plan.request.job.id.is_some() && !self.system().is_on_redis();
+        if !(can_reuse_id || prepared.key.dedup.replace || prepared.key.dedup.keep_last) {
+            return Ok(None);
+        }
+        let named = plan.prediction.loss_versions();
+        let is_covered = self.predict_add(&prepared).await?.loss_versions().iter().all(|loss| named.contains(loss));
+        Ok((!is_covered).then_some("The job that holds the key or ID changed after the preview, so the add would delete work that the preview did not name."))
+    }
+}
