@@ -223,6 +223,8 @@ pub struct JobDetail {
     pub runs: Vec<Run>,
     /// How many runs came before `runs`.
     pub omitted_runs: u64,
+    /// The payload edits that a broker has recorded, oldest first.
+    pub edits: Vec<crate::record::PayloadEdit>,
 }
 
 impl JobDetail {

@@ -1,6 +1,6 @@
 //! Lists that are read one page at a time.
 
-use crate::record::LogGap;
+use crate::record::{Flush, LogGap};
 use crate::{Error, JobState, QueueName, Result};
 use async_trait::async_trait;
 use std::time::Duration;
@@ -46,6 +46,8 @@ pub enum Omission {
     Unrecorded(String),
     /// A broker's add log has these gaps. Reading again cannot fill them.
     LogGaps(Vec<LogGap>),
+    /// These flushes have deleted entries of a broker's add log. Oldest first.
+    Flushes(Vec<Flush>),
     /// A key list has all keys, but may lack the job IDs of this many queues.
     UncheckedJobIds { queues: u64, error: Error },
     /// A key list has all keys, but only the job IDs of this many of a queue's jobs in one state.
@@ -74,6 +76,11 @@ pub enum Omission {
 }
 
 impl Omission {
+    /// Returns `None` if there are no flushes.
+    pub fn flushes(flushes: &[Flush]) -> Option<Omission> {
+        (!flushes.is_empty()).then(|| Omission::Flushes(flushes.to_vec()))
+    }
+
     /// Returns `None` if there are no gaps.
     pub fn log_gaps(gaps: &[LogGap]) -> Option<Omission> {
         (!gaps.is_empty()).then(|| Omission::LogGaps(gaps.to_vec()))

@@ -26,6 +26,9 @@ pub struct Run<Worker = String> {
     /// Whether the run finished the job, so that another one takes a retry.
     #[serde(default)]
     pub is_final: bool,
+    /// For an edited job, the JSON text that the run received, unless that is unknown or was not kept.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub payload: Option<Box<str>>,
 }
 
 impl<Worker> Run<Worker> {
@@ -40,6 +43,7 @@ impl<Worker> Run<Worker> {
             disconnected_at: None,
             next_due_at: None,
             is_final: false,
+            payload: None,
         }
     }
 
@@ -84,6 +88,18 @@ impl RunOutcome {
     }
 }
 
+/// A replacement of a job's payload.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct PayloadEdit {
+    pub at: i64,
+    pub client: Option<String>,
+    /// Whether the worker of the latest run made the edit.
+    pub is_by_worker: bool,
+    /// Whether the job has completed without a run that received the change.
+    pub is_late: bool,
+}
+
 /// How a job ended.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -94,6 +110,9 @@ pub struct JobEnd {
     /// The start of a failed job's error.
     pub error: Option<String>,
     pub is_removed: bool,
+    /// Whether the job disappeared in a [gap](LogGap). Unless it had completed before, it may have run since.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_lost: bool,
 }
 
 /// A job according to the add log.
@@ -128,6 +147,10 @@ pub struct RecordedJob {
     pub runs: Vec<Run>,
     /// How many runs came before `runs`.
     pub omitted_runs: u64,
+    /// Oldest first.
+    pub edits: Vec<PayloadEdit>,
+    /// Whether the record ends at a [gap](LogGap). A job that has the ID now may be another one.
+    pub is_lost: bool,
 }
 
 impl RecordedJob {
@@ -162,6 +185,7 @@ impl RecordedJob {
             logs_total: self.logs_total,
             runs: self.runs.clone(),
             omitted_runs: self.omitted_runs,
+            edits: self.edits.clone(),
             progress: None,
             is_locked: false,
             stalls: Some(self.runs.iter().filter(|run| run.outcome == RunOutcome::Stalled).count() as u64),
@@ -204,4 +228,15 @@ pub struct LoggedRequest {
     /// When that job was created, if it still exists. The broker knows it by its generation, which is never reused.
     pub job_created_at: Option<i64>,
     pub is_edited_later: bool,
+}
+
+/// A `FLUSHDB` or `FLUSHALL` that deleted jobs or logged adds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Flush {
+    pub at: i64,
+    pub client: String,
+    /// `None` for all databases.
+    pub database: Option<u8>,
+    pub jobs: u64,
+    pub adds: u64,
 }

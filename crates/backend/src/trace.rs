@@ -33,6 +33,12 @@ pub struct AddTrace {
     /// The runs of the job that this add created, oldest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub runs: Vec<crate::runs::EndedRun>,
+    /// When the payload of this add's job was edited, if the job has completed without receiving the change.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub late_edit_at: Option<i64>,
+    /// Whether the job ID was sent as a number with more digits than Redis keeps.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_long_id: bool,
     /// Whether a broker has logged the add as part of a flow.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_in_flow: bool,

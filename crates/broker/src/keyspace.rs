@@ -105,6 +105,21 @@ impl BrokerHandle {
         }
     }
 
+    /// Erases every copy of deleted rows from the database. Clients wait until the file has been rewritten.
+    ///
+    /// # Errors
+    /// The broker has stopped. The inner error means that deleted data may still be readable.
+    pub async fn erase_deleted(&self) -> Result<Result<(), StoreError>, BrokerDown> {
+        let (sender, result) = oneshot::channel();
+        let control: Control = Box::new(move |core, _, _| {
+            // The caller may have stopped waiting.
+            let _ = sender.send(core.erase_deleted());
+            Ok(())
+        });
+        self.0.inbox.send(Message::Control(control)).map_err(|_| self.down())?;
+        result.await.map_err(|_| self.down())
+    }
+
     /// Logs events that come without changes.
     pub fn log_scripts(&self, events: Vec<ScriptEvent>) {
         let control: Control = Box::new(move |core, now, _| {

@@ -7,7 +7,7 @@ use crate::keyspace::Keyspace;
 use crate::servers::Servers;
 use crate::value::{list, number, text};
 use crate::{BullMq, queues};
-use onceover_backend::record::LogGap;
+use onceover_backend::record::{Flush, LogGap};
 use onceover_backend::scripted;
 use onceover_backend::{
     Add, AddsMode, Content, Decision, Error, ErrorKind, JobState, KeyKind, LogSelection, Omission, Page, Pages,
@@ -31,7 +31,7 @@ pub struct LoggedAdds {
     cursor: Option<i64>,
     /// Whether the server has dropped new adds before they were read.
     has_gap: bool,
-    crash_gaps: Vec<LogGap>,
+    losses: Vec<Omission>,
 }
 
 struct Response {
@@ -50,7 +50,7 @@ impl LoggedAdds {
             mode,
             cursor: None,
             has_gap: false,
-            crash_gaps: Vec::new(),
+            losses: Vec::new(),
         }
     }
 
@@ -94,7 +94,7 @@ impl Pages<Add> for LoggedAdds {
         }
         let conn = self.backend.servers.any().await?;
         if self.mode == AddsMode::Past && self.cursor.is_none() {
-            self.crash_gaps = fetch_gaps(&conn).await?;
+            self.losses = fetch_losses(&conn).await?;
         }
         let (mut rows, cursor) = if self.mode == AddsMode::Past {
             let before = self.cursor.unwrap_or(i64::MAX);
@@ -114,7 +114,7 @@ impl Pages<Add> for LoggedAdds {
         self.has_gap
             .then(|| Omission::Unreadable { part: "some adds".to_owned(), error })
             .into_iter()
-            .chain(Omission::log_gaps(&self.crash_gaps))
+            .chain(self.losses.clone())
             .collect()
     }
 }
@@ -150,10 +150,13 @@ pub async fn select(servers: &Servers, selection: LogSelection<'_>) -> Result<Ve
     }
 }
 
-/// Returns no gaps for an older broker, which does not report them.
-async fn fetch_gaps(conn: &Connection) -> Result<Vec<LogGap>, Error> {
+/// Returns the log's gaps and flushes. An older broker does not report them.
+async fn fetch_losses(conn: &Connection) -> Result<Vec<Omission>, Error> {
     let response = conn.query_one(cmd("ONCEOVER").arg("ADDS").arg("BEFORE").arg(0).arg(0)).await?;
-    Ok(list(&response).get(3).and_then(text).and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default())
+    let json = |index: usize| list(&response).get(index).and_then(text).unwrap_or_default();
+    let gaps: Vec<LogGap> = serde_json::from_str(&json(3)).unwrap_or_default();
+    let flushes: Vec<Flush> = serde_json::from_str(&json(4)).unwrap_or_default();
+    Ok(Omission::log_gaps(&gaps).into_iter().chain(Omission::flushes(&flushes)).collect())
 }
 
 async fn fetch(

@@ -64,6 +64,7 @@ async fn read_gone(conn: &Connection, keyspace: &Keyspace, id: &str) -> Result<O
         may_fail: false,
         runs: Vec::new(),
         omitted_runs: 0,
+        edits: Vec::new(),
     }))
 }
 
@@ -123,6 +124,7 @@ pub async fn read(
         // `removeDependencyOnFailure` and `ignoreDependencyOnFailure`, as they are stored.
         runs: Vec::new(),
         omitted_runs: 0,
+        edits: Vec::new(),
         may_fail: ["rdof", "idof"].iter().any(|name| options[name] == true),
     }))
 }

@@ -52,7 +52,7 @@ pub async fn read(servers: &Servers, add: &Add) -> Result<Option<JobEnd>, Error>
     }
     let Some((entry, state)) = last_change else { return Ok(None) };
     let error = if state == JobState::Failed { read_error(&conn, &keyspace, entry).await? } else { None };
-    Ok(Some(JobEnd { state, runs, error, is_removed: true }))
+    Ok(Some(JobEnd { state, runs, error, is_removed: true, is_lost: false }))
 }
 
 /// Returns `None` if the user may not run scripts, and the whole entry could be too large.

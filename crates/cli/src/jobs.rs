@@ -6,7 +6,7 @@ use crate::{CHANGED, note};
 use onceover_actions::jobs::not_found;
 use onceover_actions::queue_name;
 use onceover_args::jobs::{JobsOptions, SearchText};
-use onceover_backend::record::Run;
+use onceover_backend::record::{PayloadEdit, Run};
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
 use onceover_connect::{AllQueues, NamedQueue};
 use onceover_explain::rows::job::is_job_filter;
@@ -14,7 +14,7 @@ use onceover_explain::text::content::text_or_size;
 use onceover_explain::text::queue::GONE_JOB;
 use onceover_explain::text::queue::job_note;
 use onceover_explain::text::queue_health::stalls_sentence;
-use onceover_explain::text::record::run_text;
+use onceover_explain::text::record::{edit_text, run_text};
 use onceover_explain::text::{plural, visible};
 use onceover_terminal::{self as terminal, Style, Text};
 use serde::Serialize;
@@ -25,6 +25,7 @@ use std::io::{self, Write};
 
 /// The number of characters of a payload or error in a table row.
 const SUMMARY_CHARS_MAX: usize = 80;
+const RUN_PAYLOAD_BYTES_MAX: usize = 1_000;
 /// Bytes of data or an error that are shown before a confirmation prompt.
 pub const PROMPT_BYTES_MAX: usize = 1_000;
 
@@ -70,6 +71,8 @@ struct Details<'a> {
     /// Only an Onceover broker records them.
     #[serde(skip_serializing_if = "<[Run]>::is_empty")]
     runs: &'a [Run],
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    edits: &'a [PayloadEdit],
 }
 
 pub async fn list(backend: &dyn Backend, options: JobsOptions) -> Result<u8, Error> {
@@ -298,6 +301,7 @@ fn line<'a>(job: &'a Job, detail: Option<&'a JobDetail>) -> Line<'a> {
                 parent: detail.parent.as_deref(),
                 children: &detail.children,
                 runs: &detail.runs,
+                edits: &detail.edits,
             }
         }),
     }
@@ -340,7 +344,11 @@ pub fn state_label(job: &Job) -> String {
     }
 }
 
-/// Describes each recorded run on one line.
+fn edit_lines(detail: &JobDetail) -> Vec<String> {
+    detail.edits.iter().map(|edit| format!("{}  {}", time(edit.at), edit_text(edit).replace('`', ""))).collect()
+}
+
+/// Describes each recorded run, with its payload if the job was edited.
 fn run_lines(detail: &JobDetail) -> Vec<String> {
     let mut lines = Vec::from_iter(
         (detail.omitted_runs > 0).then(|| format!("({} not kept)", plural(detail.omitted_runs, "earlier run"))),
@@ -349,6 +357,11 @@ fn run_lines(detail: &JobDetail) -> Vec<String> {
         let end = run.disconnected_at.or(run.ended_at).map(|end| format!(" to {}", time(end))).unwrap_or_default();
         let worker = run.worker.as_ref().map(|worker| format!(" (worker {worker})")).unwrap_or_default();
         lines.push(format!("{}{end}  {}{worker}", time(run.started_at), run_text(run).replace('`', "")));
+        lines.extend(
+            run.payload
+                .as_deref()
+                .map(|json| format!("  received {}", excerpt(&Content::from(json), RUN_PAYLOAD_BYTES_MAX))),
+        );
     }
     lines
 }
@@ -421,9 +434,13 @@ pub fn as_text(out: &mut impl Write, detail: &JobDetail) -> io::Result<()> {
         }
     }
     let [errors, logs] = [&detail.errors, &detail.logs].map(|lines| lines.iter().map(text).collect::<Vec<_>>());
-    for (heading, lines) in
-        [("children", &detail.children), ("runs", &run_lines(detail)), ("errors", &errors), ("log", &logs)]
-    {
+    for (heading, lines) in [
+        ("children", &detail.children),
+        ("runs", &run_lines(detail)),
+        ("edits", &edit_lines(detail)),
+        ("errors", &errors),
+        ("log", &logs),
+    ] {
         if !lines.is_empty() {
             writeln!(out, "{heading}:")?;
         }

@@ -84,7 +84,13 @@ impl<'a, T> Listing<'a, T> {
         }
         let Some(queue) = self.queue.filter(|_| !self.has_rows) else { return page };
         match page {
-            Ok(None) if self.pages.omissions().iter().all(|omission| matches!(omission, Omission::LogGaps(_))) => {
+            Ok(None)
+                if self
+                    .pages
+                    .omissions()
+                    .iter()
+                    .all(|omission| matches!(omission, Omission::LogGaps(_) | Omission::Flushes(_))) =>
+            {
                 self.unknown_queue = queue_name::check(self.backend, queue).await?;
                 Ok(None)
             }
@@ -166,7 +172,13 @@ impl<'a, T> Listing<'a, T> {
     /// Returns whether the list lacks rows for a reason that fails the command.
     pub fn is_incomplete(&self) -> bool {
         let is_expected = |omission: &_| {
-            matches!(omission, Omission::ForbiddenQueues { .. } | Omission::HiddenQueues(_) | Omission::LogGaps(_))
+            matches!(
+                omission,
+                Omission::ForbiddenQueues { .. }
+                    | Omission::HiddenQueues(_)
+                    | Omission::LogGaps(_)
+                    | Omission::Flushes(_)
+            )
         };
         !self.omissions().iter().all(is_expected)
     }

@@ -133,6 +133,7 @@ pub(crate) fn detail(record: &Value) -> Option<JobDetail> {
         logs_total: 0,
         runs: Vec::new(),
         omitted_runs: 0,
+        edits: Vec::new(),
     })
 }
 

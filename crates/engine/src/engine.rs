@@ -66,6 +66,7 @@ impl Engine {
             deliveries: 0,
             evicted_completed: 0,
             removed_jobs: Vec::new(),
+            retried_jobs: Vec::new(),
             sweeps_started: false,
             next: 1,
             reserved: 1,
@@ -195,6 +196,9 @@ impl Engine {
                 }
             }
             self.report_to_parents(now, effects);
+        }
+        while let Some(generation) = self.retried_jobs.pop() {
+            effects.record(generation, now, Transition::Retried);
         }
         while let Some(queue) = self.queues_to_serve.pop() {
             self.serve_parked(queue, now, effects);

@@ -98,7 +98,8 @@ pub async fn add_runs(connection: &Connection, detail: &mut BackendJob) -> Resul
         return Ok(None);
     };
     if let Some(record) = &entry.record {
-        detail.runs = record.runs.iter().map(|run| run.labeled(Worker::label)).collect();
+        detail.runs = entry.labeled_runs(Worker::label);
+        detail.edits = entry.edits();
         detail.omitted_runs = record.omitted_runs;
     }
     Ok(Some(entry.seq))

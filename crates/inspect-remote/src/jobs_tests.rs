@@ -32,6 +32,7 @@ fn job(id: &str, state: JobState, data: &str) -> JobDetail {
     JobDetail {
         runs: Vec::new(),
         omitted_runs: 0,
+        edits: Vec::new(),
         options: r#"{"attempts":3,"delay":0}"#.into(),
         result: None,
         progress: None,

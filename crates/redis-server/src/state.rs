@@ -74,6 +74,8 @@ pub(crate) struct State {
 pub(crate) struct ScriptRun {
     pub(crate) is_read_only: bool,
     pub(crate) has_written: bool,
+    /// Whether the script has taken jobs from the completed or failed ones.
+    pub(crate) may_retry: bool,
     /// The ID of a schedule's next run that the script found in use.
     pub(crate) duplicated_run: Option<Bytes>,
     /// The ID and due time of the last job that the script delayed.
@@ -206,9 +208,13 @@ impl State {
         let db = self.client().db;
         self.peak_memory = self.peak_memory.max(self.keyspace.memory());
         self.observe_job(db, command.name, args);
+        let flush = matches!(command.name, "flushall" | "flushdb")
+            .then(|| self.describe_flush((command.name == "flushdb").then_some(db)));
         let outcome = self.keyspace.execute(db, command, args);
-        if matches!(command.name, "flushall" | "flushdb") && outcome.0 == Reply::OK {
-            self.events.push(ScriptEvent::Flushed((command.name == "flushdb").then_some(db)));
+        if let Some(flush) = flush
+            && outcome.0 == Reply::OK
+        {
+            self.events.push(ScriptEvent::Flushed(flush));
             self.was_flushed = true;
         }
         outcome

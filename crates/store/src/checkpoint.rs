@@ -63,18 +63,21 @@ impl Checkpoints {
         self.checkpoint_inline(conn, 0);
     }
 
-    /// Checkpoints the WAL and truncates its file, which still has pages that were overwritten since. A reader can prevent this.
-    pub(crate) fn erase_wal(&mut self, conn: &Connection) {
+    /// Checkpoints the WAL and truncates its file, which still has pages that were overwritten since. Returns false if a reader
+    /// prevents this.
+    pub(crate) fn erase_wal(&mut self, conn: &Connection) -> rusqlite::Result<bool> {
         self.runner = match std::mem::replace(&mut self.runner, Runner::Commits) {
             Runner::Busy(thread) => {
                 Runner::Thread(thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)).0)
             }
             at_rest => at_rest,
         };
-        let truncate = |conn: &Connection| {
-            conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get(0)).is_ok_and(|is_busy: bool| !is_busy)
-        };
-        log_error(restart_wal(conn, truncate));
+        let mut is_busy = Ok(true);
+        restart_wal(conn, |conn| {
+            is_busy = conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get::<_, bool>(0));
+            matches!(is_busy, Ok(false))
+        })?;
+        Ok(!is_busy?)
     }
 
     /// Requests a checkpoint regardless of the WAL size, so that the file shrinks.
@@ -133,7 +136,7 @@ impl Checkpoints {
 }
 
 /// Logs an error. No data is lost, because pages that were not checkpointed stay in the WAL.
-fn log_error<T>(result: rusqlite::Result<T>) {
+pub(crate) fn log_error<T>(result: rusqlite::Result<T>) {
     if let Err(error) = result {
         tracing::debug!(%error, "cannot restart the write-ahead log");
     }

@@ -110,6 +110,14 @@ impl ChunkStore {
         Ok(())
     }
 
+    /// Deletes the chunks of all removed payloads at once.
+    pub(crate) fn sweep_all(&mut self, conn: &Connection) -> rusqlite::Result<()> {
+        while !self.garbage.is_empty() {
+            self.sweep(conn)?;
+        }
+        Ok(())
+    }
+
     /// Resets the state before jobs are loaded. Numbering starts at a random value to avoid reuse: a damaged or set-aside row may refer to
     /// a number that is no longer in the table.
     pub(crate) fn begin_load(&mut self) {

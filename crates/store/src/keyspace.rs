@@ -35,6 +35,24 @@ pub(crate) fn read(conn: &Connection) -> Result<Vec<Change>> {
     statement.query_map([], change)?.collect()
 }
 
+/// Returns each wanted key followed by its elements.
+pub(crate) fn read_wanted(conn: &Connection, is_wanted: &dyn Fn(u8, &[u8]) -> bool) -> Result<Vec<Change>> {
+    let mut keys = conn.prepare("SELECT id, NULL, value, db, name, type, expires_at_ms FROM redis_keys ORDER BY id")?;
+    let mut elements =
+        conn.prepare("SELECT key_id, name, value FROM redis_elements WHERE key_id = ?1 ORDER BY name")?;
+    let mut found = Vec::new();
+    let mut rows = keys.query([])?;
+    while let Some(row) = rows.next()? {
+        if is_wanted(row.get(3)?, row.get_ref(4)?.as_blob()?) {
+            found.push(change(row)?);
+            for element in elements.query_map([row.get::<_, i64>(0)?], change)? {
+                found.push(element?);
+            }
+        }
+    }
+    Ok(found)
+}
+
 pub(crate) fn read_queue_markers(conn: &Connection) -> Result<Vec<Change>> {
     let mut statement = conn.prepare(
         "SELECT id, NULL, substr(value, 1, 4096), db, name, type, expires_at_ms FROM redis_keys

@@ -232,6 +232,14 @@ pub trait Storage: Send {
         Ok(())
     }
 
+    /// Rewrites the file between two commits, so that neither it nor its WAL has any bytes of deleted rows.
+    ///
+    /// # Errors
+    /// The file cannot be written, or another program is using it. Deleted rows may still be readable.
+    fn erase_deleted(&mut self) -> Result<(), StoreError> {
+        Ok(())
+    }
+
     /// Adds the state of the add log to the next commit, whether that is the engine's or the keyspace's.
     fn stage_add_log_state(&mut self, _state: String) {}
 
@@ -305,6 +313,14 @@ pub trait Storage: Send {
     /// The file cannot be read.
     fn load_keyspace(&self) -> Result<Vec<KeyspaceChange>, StoreError> {
         Ok(Vec::new())
+    }
+
+    /// Works like `load_keyspace`, but may leave out the keys whose database and name are not wanted.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    fn load_keys(&self, _is_wanted: &dyn Fn(u8, &[u8]) -> bool) -> Result<Vec<KeyspaceChange>, StoreError> {
+        self.load_keyspace()
     }
 
     /// Returns the Redis keys that can mark a BullMQ or Bull queue, with the start of their values. Scans all keys.
@@ -457,6 +473,14 @@ impl Storage for Box<dyn Storage> {
 
     fn queue_markers(&self) -> Result<Vec<KeyspaceChange>, StoreError> {
         (**self).queue_markers()
+    }
+
+    fn load_keys(&self, is_wanted: &dyn Fn(u8, &[u8]) -> bool) -> Result<Vec<KeyspaceChange>, StoreError> {
+        (**self).load_keys(is_wanted)
+    }
+
+    fn erase_deleted(&mut self) -> Result<(), StoreError> {
+        (**self).erase_deleted()
     }
 
     fn commit_keyspace(&mut self, changes: &[KeyspaceChange]) -> Result<(), StoreError> {

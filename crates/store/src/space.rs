@@ -55,6 +55,17 @@ pub(crate) fn prepare_old(conn: &Connection) -> rusqlite::Result<()> {
     Ok(())
 }
 
+/// Rewrites the database from its rows, which drops the bytes that deleted rows have left in free pages and between other rows.
+pub(crate) fn rewrite(conn: &Connection) -> rusqlite::Result<()> {
+    // SQLite builds a complete copy first, which may not fit in memory.
+    if pages(conn)?.0 > REWRITTEN_PAGES_MAX {
+        conn.pragma_update(None, "temp_store", "FILE")?;
+    }
+    let rewritten = conn.execute_batch("VACUUM");
+    conn.pragma_update(None, "temp_store", "MEMORY")?;
+    rewritten
+}
+
 /// Runs one incremental vacuum step.
 pub(crate) fn vacuum_step(conn: &Connection) -> rusqlite::Result<VacuumStep> {
     let (used, free) = pages(conn)?;

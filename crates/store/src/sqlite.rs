@@ -3,7 +3,7 @@
 //! The file is in WAL mode, so any SQLite tool can read it while the broker runs. A commit reaches the operating system before the response
 //! is sent, so it survives a killed process. A `durable` commit is also synced to disk.
 
-use crate::checkpoint::Checkpoints;
+use crate::checkpoint::{Checkpoints, log_error};
 use crate::chunks::{ChunkStore, blob_of};
 use crate::connect::{connect_and_watch, create, create_folder, real_path};
 use crate::error::{StoreError, program};
@@ -294,10 +294,23 @@ impl Storage for SqliteStore {
         written.map_err(|cause| StoreError::from_sqlite("write to", &self.file, cause))?;
         self.add_log_state = None;
         if change.deletes_all {
-            self.checkpoints.erase_wal(&self.conn);
+            log_error(self.checkpoints.erase_wal(&self.conn));
         }
         self.checkpoints.poll(&self.conn);
         Ok(())
+    }
+
+    fn erase_deleted(&mut self) -> Result<(), StoreError> {
+        self.ensure_file()?;
+        let SqliteStore { conn, checkpoints, chunks, file, .. } = self;
+        let failed = |cause| StoreError::from_sqlite("rewrite", file, cause);
+        let rewritten = without_waiting(conn, || chunks.sweep_all(conn).and_then(|()| space::rewrite(conn)));
+        // This also frees the disk space that a failed rewrite has taken.
+        let is_erased = checkpoints.erase_wal(conn);
+        if rewritten.and(is_erased).map_err(failed)? {
+            return Ok(());
+        }
+        Err(StoreError::from_io("rewrite", file, std::io::Error::other("a backup or another program is reading it")))
     }
 
     fn stage_add_log_state(&mut self, state: String) {
@@ -340,6 +353,10 @@ impl Storage for SqliteStore {
 
     fn load_keyspace(&self) -> Result<Vec<Change>, StoreError> {
         keyspace::read(&self.conn).map_err(self.read_error())
+    }
+
+    fn load_keys(&self, is_wanted: &dyn Fn(u8, &[u8]) -> bool) -> Result<Vec<Change>, StoreError> {
+        keyspace::read_wanted(&self.conn, is_wanted).map_err(self.read_error())
     }
 
     fn queue_markers(&self) -> Result<Vec<Change>, StoreError> {

@@ -23,7 +23,11 @@ options: Array<Named>, times: Array<TimeEntry>,
 /**
  * The intervals of the job's timeline, oldest first.
  */
-life: Array<LifeSpan>, inFlow: boolean, family: Family, 
+life: Array<LifeSpan>, 
+/**
+ * The payload edits, as spans without a length. Absent if none was recorded.
+ */
+edits?: Array<LifeSpan>, inFlow: boolean, family: Family, 
 /**
  * Must be sent back to edit the payload.
  */

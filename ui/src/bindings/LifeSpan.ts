@@ -16,4 +16,8 @@ state: JobState, text: string, worker: string | null,
 /**
  * The stack trace of a failed run.
  */
-stack?: string, };
+stack?: string, 
+/**
+ * For a run of an edited job, the JSON that the run received.
+ */
+payload?: string, };

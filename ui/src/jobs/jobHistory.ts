@@ -79,7 +79,12 @@ export function historyOf(job: JobDetail): { summary: string; rows: Row[] } {
       text: span.text,
       detail: `${isComplete ? `Run ${runs}, ` : ''}${lengthOf(span)}${worker}`,
       stack: traceOf(ofRun.get(span)) ?? span.stack,
+      payload: span.payload,
     });
+  }
+  for (const { from, text } of job.edits ?? []) {
+    const next = rows.findIndex(({ at, kind }) => kind !== 'created' && at !== undefined && at > from);
+    rows.splice(next < 0 ? rows.length : next, 0, { at: from, kind: 'other', text });
   }
   if (row.removed) rows.push({ at: row.removed.at, kind: 'other', text: 'Removed' });
   const failed = life.filter((span) => span.state === 'failed').length;

@@ -277,9 +277,7 @@
     {@const overview = live.overview}
     {#if !hasLog}
       <p>New adds appear here as they happen.</p>
-    {:else if overview && overview.counts.adds > 0}
-      <p>The add log was cleared. Jobs and keys were not changed. New adds will appear here.</p>
-    {:else if overview && overview.counts.jobs + overview.counts.keys > 0}
+    {:else if overview && overview.counts.adds + overview.counts.jobs + overview.counts.keys > 0}
       <p>The add log is empty. New adds will appear here.</p>
     {:else if overview?.otherLibraries}
       <p>{overview.otherLibraries} Only the adds of bunqueue, BullMQ and Bull appear here.</p>
@@ -313,7 +311,8 @@
   run={(send) => send({ type: 'clearLog' })}
 >
   Deletes all logged decisions, the payloads stored for replay, the recorded runs and the records of removed jobs, also
-  from the database. Jobs, keys and queues are not changed.
+  from the database. Clients wait while its file is rewritten. Jobs, keys and backups are not changed, and BullMQ's
+  event stream keeps its results and errors.
 </ConfirmDialog>
 
 <style>

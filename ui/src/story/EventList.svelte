@@ -73,6 +73,12 @@
           {:else if row.seq !== undefined && !isSelected}<a href={hrefOf(row.seq)}><Sentence text={row.text} /></a>
           {:else}<Sentence text={row.text} />{/if}
           {#if row.detail}<div class="t2 detail"><Sentence text={row.detail} /></div>{/if}
+          {#if row.payload}
+            <details class="t2 detail">
+              <summary>Payload received</summary>
+              <pre data-testid="timeline.payload">{visibleLines(row.payload)}</pre>
+            </details>
+          {/if}
           {#if row.stack}
             <details class="t2 detail">
               <summary>Stack trace</summary>

@@ -5,6 +5,8 @@ import { count, plural } from '../lib/format';
 
 export interface Row extends StoryEvent {
   stack?: string | null;
+  /** The JSON that a run of an edited job received. */
+  payload?: string | undefined;
   /** Whether `at` only orders the row, because its time is unknown. */
   isUntimed?: boolean;
 }
@@ -39,6 +41,7 @@ function folded(rows: Row[]): Row[] {
       ...rows[0],
       seq: undefined,
       stack: null,
+      payload: undefined,
       kind,
       text: `${count(leaves.length)} more events`,
       detail: detail.join(', '),

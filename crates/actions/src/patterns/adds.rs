@@ -4,7 +4,7 @@ use super::{counted, ids};
 use onceover_backend::incidental::has_date;
 use onceover_backend::{Add, Backend, Decision, JobState, Result, hash_of, join_list};
 use onceover_explain::rows::finding::{Code, Finding, NextStep, Span, quoted};
-use onceover_explain::text::decision::{mistaken_options, mistakes_sentence, unused_options};
+use onceover_explain::text::decision::{LONG_ID, mistaken_options, mistakes_sentence, unused_options};
 use onceover_explain::text::words::{code, count, plural};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
@@ -120,7 +120,8 @@ impl AddPatterns {
                 .1
                 .push(add.at);
         }
-        for (path, sentence) in unused_options(add) {
+        let long_id = add.trace.has_long_id.then(|| ("jobId".to_owned(), LONG_ID.to_owned()));
+        for (path, sentence) in unused_options(add).into_iter().chain(long_id) {
             self.options.entry((Code::UnusedOption, path)).or_insert((sentence, Vec::new())).1.push(add.at);
         }
     }

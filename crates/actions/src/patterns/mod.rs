@@ -3,6 +3,7 @@
 
 mod adds;
 pub mod copies;
+mod edits;
 pub mod ids;
 mod judge;
 mod keys;
@@ -17,6 +18,7 @@ pub use streaks::Streak;
 
 use adds::AddPatterns;
 use copies::Limits;
+use edits::LateEdits;
 use onceover_backend::budget::BATCH_SIZE;
 use onceover_backend::runs::{EVIDENCE_MS, EndedRun, RunHistory};
 use onceover_backend::scripted::is_uuid;
@@ -35,6 +37,7 @@ pub struct Patterns {
     /// Set this if the queue has recent adds that were not supplied.
     pub lacks_adds: bool,
     adds: AddPatterns,
+    edits: LateEdits,
     repeats: Repeats,
     streaks: Streaks,
     logged_runs: Vec<EndedRun>,
@@ -95,6 +98,7 @@ impl Patterns {
     /// Takes the adds newest first.
     pub fn record_add(&mut self, add: &Add, now: i64) {
         self.found.adds.include(add.at);
+        self.edits.record(add, now);
         if add.is_dropped() {
             self.found.drops.include(add.at);
         }
@@ -130,6 +134,7 @@ impl Patterns {
             let is_partial = found.partial.is_some();
             found.findings = self.adds.finish(backend, &name, self.lacks_adds, is_partial).await?;
             found.findings.extend(self.repeats.finish(backend, &name, sets, is_partial).await?);
+            found.findings.extend(self.edits.finish(self.lacks_adds));
             found.findings.extend(far_jobs);
             found.streaks = self.streaks.finish(backend, &name).await?;
             Ok(found)

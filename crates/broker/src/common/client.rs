@@ -65,6 +65,7 @@ pub struct Client {
     process: OnceLock<Process>,
     run: OnceLock<RunTag>,
     disconnected: AtomicBool,
+    may_serve_worker: AtomicBool,
 }
 
 /// The client's process, if the operating system reports it.
@@ -86,6 +87,7 @@ impl Client {
             process: OnceLock::new(),
             run: OnceLock::new(),
             disconnected: AtomicBool::new(false),
+            may_serve_worker: AtomicBool::new(false),
         }
     }
 
@@ -120,6 +122,18 @@ impl Client {
     pub fn set_run(&self, tag: RunTag) {
         // Called once, before the connection is served.
         let _ = self.run.set(tag);
+    }
+
+    /// Records whether the connection may be one of several that a bunqueue worker uses in turn.
+    pub(crate) fn set_may_serve_worker(&self, may_serve: bool) {
+        self.may_serve_worker.store(may_serve, Ordering::Relaxed);
+    }
+
+    /// Returns whether this connection speaks for the worker that took a job on the connection `worker`.
+    pub(crate) fn serves(&self, worker: &Client) -> bool {
+        let has_other_pid = self.process().zip(worker.process()).is_some_and(|(own, other)| own.pid != other.pid);
+        let may_share_process = self.peer.ip() == worker.peer.ip() && !has_other_pid;
+        self.conn == worker.conn || (may_share_process && self.may_serve_worker.load(Ordering::Relaxed))
     }
 
     pub fn mark_disconnected(&self) {

@@ -104,6 +104,10 @@ pub const ADD_LOG_ENTRIES_MAX: usize = 50_000;
 pub const ADD_LOG_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// The runs that the add log keeps for one job.
 pub const RECORDED_RUNS_MAX: usize = 100;
+/// The payload edits that the add log keeps for one job.
+pub const RECORDED_EDITS_MAX: usize = 20;
+/// The total size of the payloads that the add log keeps or reports for the runs of one edited job.
+pub const RECORDED_RUN_PAYLOAD_BYTES_MAX: usize = 512 * 1024;
 /// The add log truncates an error, a stack trace or a log line to this size.
 pub const RECORDED_TEXT_BYTES_MAX: usize = 8 * 1024;
 /// The log lines that the add log keeps for a removed job.

@@ -4,11 +4,12 @@ use super::{Core, faults};
 use crate::core::new_entry::{NewEntry, as_seen_by_sender, owner_data};
 use crate::core::turn::Turn;
 use crate::observe::add_log::{AddLog, AddSource, LoggedAdd};
+use crate::observe::stored_jobs::StoredJobs;
 use onceover_engine::api::effects::{AttemptEvent, Transition};
-use onceover_engine::model::ids::Origin;
+use onceover_engine::model::ids::{ConnId, Origin};
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
-use onceover_store::Storage;
+use onceover_store::{Storage, StoreError};
 use std::time::Instant;
 
 impl<S: Storage> Core<S> {
@@ -25,6 +26,21 @@ impl<S: Storage> Core<S> {
         self.add_log_saver.save_due(now, &mut self.add_log, &mut self.storage);
     }
 
+    /// Erases what a cleared log and removed jobs have left in the database. Call this between two turns.
+    pub(crate) fn erase_deleted(&mut self) -> Result<(), StoreError> {
+        self.add_log_saver.finish_erasing(&mut self.add_log, &mut self.storage)?;
+        self.storage.erase_deleted()
+    }
+
+    /// Corrects the log after a crash, before clients can change any job. `steps` are those that loading the engine has caused.
+    pub(super) fn reconcile_log(&mut self, now: Timestamp, steps: &[AttemptEvent]) {
+        if self.add_log_saver.has_new_gap {
+            self.finish_loading_log();
+            let mut jobs = StoredJobs::read(&self.engine, &self.storage, &self.add_log, steps);
+            self.add_log.reconcile(&mut jobs, now);
+        }
+    }
+
     pub(super) fn finish_loading_log(&mut self) {
         self.add_log_saver.finish_loading(&mut self.add_log, &self.storage);
     }
@@ -38,9 +54,16 @@ impl<S: Storage> Core<S> {
     pub(super) fn record_attempt(&mut self, event: AttemptEvent) {
         let client = match &event.change {
             Transition::Started { conn: Some(conn), .. } => self.conns.client(*conn).map(AddSource::Client),
+            Transition::Edited { conn: Some(conn), .. } => self.editor(*conn),
             _ => None,
         };
         self.change_log(0, |log| log.record_attempt(event, client));
+    }
+
+    fn editor(&self, conn: ConnId) -> Option<AddSource> {
+        let client = self.conns.client(conn)?;
+        client.set_may_serve_worker(self.conns.get(conn).is_none_or(|info| info.adds == 0 || info.pulls > 0));
+        Some(AddSource::Client(client))
     }
 
     pub(super) fn record_adds(&mut self, now: Timestamp, turn: &mut Turn) {

@@ -126,6 +126,7 @@ impl<S: Storage> Core<S> {
 
         core.sync_rule_cache();
         core.history.count_outcomes(&effects.finished);
+        core.reconcile_log(now, &effects.attempts);
         effects.attempts.into_iter().for_each(|event| core.record_attempt(event));
         for record in effects.adds {
             core.history.of(&record.add.spec.queue).count_adds(record.decision.code, 1);

@@ -25,7 +25,7 @@ impl<S: Storage> Core<S> {
                 ScriptEvent::Finished(queue, outcome) => self.history.count_scripted_outcome(&queue, outcome),
                 ScriptEvent::Job(event) => self.change_log(0, |log| log.record_scripted_event(*event)),
                 ScriptEvent::Disconnected(conn) => self.change_log(0, move |log| log.record_disconnect(conn, now)),
-                ScriptEvent::Flushed(database) => self.change_log(0, move |log| log.remove_database(database)),
+                ScriptEvent::Flushed(flush) => self.change_log(0, move |log| log.record_flush(*flush)),
             }
         }
         self.save_add_log(now);

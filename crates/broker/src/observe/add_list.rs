@@ -72,6 +72,7 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
         "newest": core.add_log.newest_seq(),
         "dropped": core.add_log.last_evicted().into_iter().max(),
         "gaps": core.add_log.gaps(),
+        "flushes": if system == Systems::Bunqueue { Vec::new() } else { core.add_log.flushes(core.now) },
         "now": core.now.0,
     });
     if let Some(command) = command

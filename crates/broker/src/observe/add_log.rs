@@ -16,7 +16,7 @@ use crate::observe::sample_jobs::is_sample;
 use crate::observe::scripted::{ScriptedAdd, ScriptedJobEvent};
 use crate::observe::unsaved::Saved;
 use onceover_backend::Content;
-use onceover_backend::record::LogGap;
+use onceover_backend::record::{Flush, LogGap};
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
@@ -35,6 +35,8 @@ pub struct AddLog {
     rate: Rate,
     /// Oldest first.
     pub(super) gaps: Vec<LogGap>,
+    /// Oldest first.
+    pub(super) flushes: Vec<Flush>,
     /// Increases whenever an entry is added or changed.
     pub(super) changes: u64,
     /// The stored entries must all be replaced.
@@ -72,6 +74,7 @@ impl AddLog {
         (self.plain, self.keyed) = (Ring::default(), Ring::default());
         self.seq_offset = self.newest_seq;
         self.gaps.clear();
+        self.flushes.clear();
         self.needs_rewrite = true;
     }
 

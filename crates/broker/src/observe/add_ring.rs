@@ -161,6 +161,9 @@ impl Ring {
     pub(crate) fn record_step(&mut self, seq: u64, at: i64, step: JobStep, event: Option<JobEvent>) {
         let Some(index) = position(&self.entries, seq) else { return };
         let entry = &mut self.entries[index];
+        if entry.is_lost() {
+            return;
+        }
         let is_key_step = matches!(step, JobStep::Created | JobStep::KeyReleased);
         // A key can outlive its job. Any other step belongs to a new job with the same ID.
         if !matches!(step, JobStep::KeyReleased)
@@ -190,6 +193,9 @@ impl Ring {
     /// Records that a key's newest deferred add has become the job `id`.
     pub(crate) fn link_deferred_job(&mut self, queue: &str, key: &str, id: &str) {
         let Some(index) = position(&self.entries, self.scripted.get(queue, key).deferred) else { return };
+        if self.entries[index].is_lost() {
+            return;
+        }
         let (entry, adds) = (&mut self.entries[index], self.scripted.get_mut(queue, key));
         adds.creator = std::mem::take(&mut adds.deferred);
         entry.job.get_or_insert_default().deferred_job = Some(id.to_owned());

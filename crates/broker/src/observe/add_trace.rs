@@ -72,6 +72,7 @@ impl AddEntry {
         let runs = self.record.as_ref().map(|record| record.ended_runs(ready_at)).unwrap_or_default();
         AddTrace {
             is_late: self.is_late,
+            late_edit_at: self.late_edit().map(|edit| edit.at),
             job: self.job.clone(),
             previous,
             end,
@@ -205,6 +206,7 @@ fn scripted_trace(add: &ScriptedAdd) -> AddTrace {
         overwritten: add.overwritten.clone(),
         is_in_flow: add.has_children || has_parent,
         batch: add.batch,
+        has_long_id: add.has_long_id,
         ..AddTrace::default()
     }
 }
@@ -239,7 +241,7 @@ pub(crate) fn is_late(ring: &Ring, add: &LoggedAdd) -> Option<bool> {
 
 /// Returns the newest logged add that created a job with the ID that `add` returned.
 fn creator<'a>(ring: &'a Ring, add: &ScriptedAdd) -> Option<&'a AddEntry> {
-    ring.creator(Name::ScriptedJob(&add.queue, add.job.as_deref()?))
+    ring.creator(Name::ScriptedJob(&add.queue, add.job.as_deref()?)).filter(|entry| !entry.is_lost())
 }
 
 /// Completes a new add with what the log knows about the job that had its key or ID.
@@ -271,7 +273,7 @@ fn previous_with_id(ring: &Ring, add: &ScriptedAdd) -> Option<PreviousJob> {
 fn previous_owner(log: &AddLog, add: &ScriptedAdd) -> Option<PreviousJob> {
     let ring = &log.keyed;
     let adds = ring.scripted.get(&add.queue, add.key.as_ref()?);
-    let creator = ring.get(adds.creator)?;
+    let creator = ring.get(adds.creator).filter(|entry| !entry.is_lost())?;
     let job = PreviousJob::after(creator.deferred_job().or(creator.scripted()?.job.as_deref())?, creator.events());
     // The job's end may have been lost in a crash.
     let is_before_gap = log.gaps().last().is_some_and(|gap| job.since.unwrap_or(creator.at().0) < gap.to);

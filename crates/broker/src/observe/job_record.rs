@@ -1,9 +1,8 @@
 //! The record of a job, which belongs to the add that created it: its runs, its end, and what its removal would erase.
 
-use crate::common::limits::{
-    ADD_LOG_PAYLOAD_BYTES_MAX, RECORDED_LOGS_MAX, RECORDED_RESULT_BYTES_MAX, RECORDED_RUNS_MAX, RECORDED_TEXT_BYTES_MAX,
-};
+use crate::common::limits::{RECORDED_LOGS_MAX, RECORDED_RESULT_BYTES_MAX, RECORDED_RUNS_MAX, RECORDED_TEXT_BYTES_MAX};
 use crate::observe::add_log::AddSource;
+use crate::observe::job_edits::{Edit, PayloadVersion};
 use onceover_backend::JobState;
 use onceover_backend::record::{JobEnd, Run, RunOutcome};
 use onceover_backend::runs::{EndedRun, short_error};
@@ -12,6 +11,7 @@ use onceover_engine::api::effects::Transition;
 use onceover_engine::model::ids::ConnId;
 use onceover_engine::model::job_spec::{Payload, payload_as_hex};
 use serde::{Deserialize, Serialize};
+use std::num::NonZeroI64;
 use std::sync::Arc;
 
 /// The characters of an error in a [`JobEnd`].
@@ -37,19 +37,31 @@ pub struct JobRecord {
     /// The payload, if it was replaced after the add.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub edited_data: Option<KeptValue>,
+    /// The newest edits, oldest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub edits: Vec<Edit>,
+    /// The payloads that runs received instead of the add's, oldest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub versions: Vec<PayloadVersion>,
+    /// Whether the record ends at a gap, after which the job was gone or could not be told from another job with its ID.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_lost: bool,
     /// The newest log lines at the time of the removal.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub logs: Vec<String>,
     pub logs_total: u64,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Worker {
     /// BullMQ's worker name, or the `owner` of a pull.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<Arc<str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client: Option<AddSource>,
+    /// The start of the run on the worker's clock, as a BullMQ or Bull job stores it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub processed_on: Option<NonZeroI64>,
 }
 
 impl Worker {
@@ -75,7 +87,7 @@ pub struct KeptValue {
 }
 
 impl KeptValue {
-    fn new(value: Payload, bytes_max: usize) -> KeptValue {
+    pub(super) fn new(value: Payload, bytes_max: usize) -> KeptValue {
         KeptValue { len: value.len(), bytes: (value.len() <= bytes_max).then_some(value) }
     }
 }
@@ -111,6 +123,18 @@ pub enum JobStep {
     },
     Edited {
         data: Payload,
+        /// `None` if the client is unknown.
+        editor: Option<AddSource>,
+    },
+    /// A finished job was queued again.
+    Retried,
+    /// A crash has lost the order of the latest run and an edit.
+    OrderLost,
+    /// A crash has lost the end of the run.
+    EndLost,
+    /// A crash has lost the job's further steps.
+    Lost {
+        is_removed: bool,
     },
     KeyReleased,
     Removed {
@@ -120,10 +144,10 @@ pub enum JobStep {
 }
 
 impl JobStep {
-    /// Converts a step of a bunqueue job. `client` is the one that has started the job.
+    /// Converts a step of a bunqueue job. `client` is the one that has started or edited the job.
     pub(crate) fn from_engine(change: Transition, client: Option<AddSource>) -> JobStep {
         match change {
-            Transition::Started { owner, .. } => JobStep::Started(Worker { name: owner, client }),
+            Transition::Started { owner, .. } => JobStep::Started(Worker { name: owner, client, processed_on: None }),
             Transition::Error { message, stack } => {
                 JobStep::Error { message, stack: (!stack.is_empty()).then(|| stack.join("\n")), conn: None }
             }
@@ -134,7 +158,8 @@ impl JobStep {
             Transition::Requeued { due_at } => JobStep::Requeued { due_at: Some(due_at.0) },
             Transition::Completed { result } => JobStep::Completed { result },
             Transition::Failed { error } => JobStep::Failed { error },
-            Transition::Edited { data } => JobStep::Edited { data: data.unwrap_or_default() },
+            Transition::Retried => JobStep::Retried,
+            Transition::Edited { data, .. } => JobStep::Edited { data: data.unwrap_or_default(), editor: client },
             Transition::Removed { logs } => JobStep::Removed {
                 logs_total: logs.len() as u64,
                 logs: logs.into_iter().map(|line| line.message).collect(),
@@ -152,8 +177,14 @@ impl JobStep {
             JobStep::Failed { .. } => JobEventKind::Failed,
             JobStep::Edited { .. } => JobEventKind::Edited,
             JobStep::KeyReleased => JobEventKind::KeyReleased,
-            JobStep::Removed { .. } => JobEventKind::Removed,
-            JobStep::Renewed(_) | JobStep::Error { .. } | JobStep::Disconnected => return None,
+            JobStep::Removed { .. } | JobStep::Lost { is_removed: true } => JobEventKind::Removed,
+            JobStep::Renewed(_)
+            | JobStep::Error { .. }
+            | JobStep::Retried
+            | JobStep::OrderLost
+            | JobStep::EndLost
+            | JobStep::Lost { is_removed: false }
+            | JobStep::Disconnected => return None,
         })
     }
 }
@@ -166,7 +197,7 @@ impl JobRecord {
             JobStep::Renewed(client) => {
                 if let Some(run) = self.open_run() {
                     run.disconnected_at = None;
-                    run.worker.get_or_insert(Worker { name: None, client: None }).client = Some(client);
+                    run.worker.get_or_insert_default().client = Some(client);
                 }
             }
             JobStep::Error { message, stack, conn } => self.record_error(truncated(message), stack, conn),
@@ -200,7 +231,15 @@ impl JobRecord {
                 self.end_run(at, RunOutcome::Failed);
                 self.finish(at, JobState::Failed);
             }
-            JobStep::Edited { data } => self.edited_data = Some(KeptValue::new(data, ADD_LOG_PAYLOAD_BYTES_MAX)),
+            JobStep::Edited { data, editor } => self.record_edit(at, data, editor),
+            JobStep::Retried => self.reopen(),
+            JobStep::OrderLost => self.forget_delivery(),
+            JobStep::EndLost => self.abandon_run(),
+            JobStep::Lost { is_removed } => {
+                self.abandon_run();
+                self.is_lost = true;
+                self.removed_at = is_removed.then_some(at);
+            }
             JobStep::Removed { logs, logs_total } => {
                 self.end_run(at, RunOutcome::Unknown);
                 self.removed_at = Some(at);
@@ -245,6 +284,7 @@ impl JobRecord {
             runs: self.run_count(),
             error: error.map(|error| error.chars().take(END_ERROR_CHARS_MAX).collect()),
             is_removed: self.removed_at.is_some(),
+            is_lost: self.is_lost,
         })
     }
 
@@ -272,7 +312,7 @@ impl JobRecord {
     #[must_use]
     pub fn bytes(&self) -> usize {
         let len = |text: &Option<String>| text.as_ref().map_or(0, String::len);
-        let mut bytes = size_of::<JobRecord>() + len(&self.error);
+        let mut bytes = size_of::<JobRecord>() + len(&self.error) + self.edit_bytes();
         for run in &self.runs {
             let name = run.worker.as_ref().and_then(|worker| worker.name.as_ref());
             bytes += size_of::<Run<Worker>>() + len(&run.error) + len(&run.stack) + name.map_or(0, |name| name.len());
@@ -287,10 +327,16 @@ impl JobRecord {
         self.runs.last_mut().filter(|run| run.outcome == RunOutcome::Running)
     }
 
-    fn start_run(&mut self, at: i64, worker: Worker) {
+    fn abandon_run(&mut self) {
         if let Some(run) = self.open_run() {
             run.outcome = RunOutcome::Unknown;
+            run.disconnected_at = None;
         }
+    }
+
+    fn start_run(&mut self, at: i64, worker: Worker) {
+        self.abandon_run();
+        self.record_delivery();
         if self.runs.len() == RECORDED_RUNS_MAX {
             self.runs.remove(0);
             self.omitted_runs += 1;
@@ -299,6 +345,10 @@ impl JobRecord {
         // Most jobs run once.
         self.runs.reserve_exact(1);
         self.runs.push(Run::started(at, is_known.then_some(worker)));
+        self.reopen();
+    }
+
+    fn reopen(&mut self) {
         self.state = JobState::Gone;
         self.finished_at = None;
         self.result = None;

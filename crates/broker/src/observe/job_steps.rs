@@ -27,7 +27,8 @@ impl AddLog {
     /// Returns the newest add that created a BullMQ or Bull job with this ID. `queue` is a local ID.
     #[must_use]
     pub fn scripted_creator(&self, queue: &str, id: &str) -> Option<&AddEntry> {
-        self.get(self.locate(|ring| ring.jobs.creator(Name::ScriptedJob(queue, id)))?.seq)
+        let entry = self.get(self.locate(|ring| ring.jobs.creator(Name::ScriptedJob(queue, id)))?.seq)?;
+        (!entry.is_lost() || entry.removed_at().is_some()).then_some(entry)
     }
 
     /// Returns the add that created the existing BullMQ or Bull job with this ID and `timestamp`. A crash can lose the removal of a job
@@ -58,7 +59,7 @@ impl AddLog {
         self.record_step(location, at, step.event_kind(), step);
     }
 
-    /// `client` is the one that has started the job.
+    /// `client` is the one that has started or edited the job.
     #[inline]
     pub(crate) fn record_attempt(&mut self, event: AttemptEvent, client: Option<AddSource>) {
         if let Transition::Started { identity: Some(job), .. } = &event.change {
@@ -79,6 +80,12 @@ impl AddLog {
         for location in locations {
             self.record_step(location, now, None, JobStep::Disconnected);
         }
+    }
+
+    /// Records a step of the job that the add `seq` created.
+    pub(super) fn record_step_of(&mut self, seq: u64, at: i64, step: JobStep) {
+        let location = Location { is_keyed: self.keyed.get(seq).is_some(), seq };
+        self.record_step(location, Timestamp(at), step.event_kind(), step);
     }
 
     fn clear_late(&mut self, job: Name<'_>, queue: &str, key: Option<&str>) {

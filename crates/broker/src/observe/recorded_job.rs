@@ -31,6 +31,12 @@ impl AddEntry {
         self.record.as_ref()?.removed_at
     }
 
+    /// See [`JobRecord::is_lost`].
+    #[must_use]
+    pub fn is_lost(&self) -> bool {
+        self.record.as_ref().is_some_and(|record| record.is_lost)
+    }
+
     /// Returns `None` if the add created no job.
     #[must_use]
     pub fn recorded_job(&self) -> Option<RecordedJob> {
@@ -54,8 +60,10 @@ impl AddEntry {
             result: record.result.as_ref().map(|result| self.value_json(result)),
             logs: record.logs.clone(),
             logs_total: record.logs_total,
-            runs: record.runs.iter().map(|run| run.labeled(Worker::label)).collect(),
+            runs: self.labeled_runs(Worker::label),
+            edits: self.edits(),
             omitted_runs: record.omitted_runs,
+            is_lost: record.is_lost,
         })
     }
 
@@ -69,7 +77,7 @@ impl AddEntry {
         Some(options["priority"].as_i64().unwrap_or(0))
     }
 
-    fn data_json(&self) -> Content {
+    pub(super) fn data_json(&self) -> Content {
         if let Some(data) = self.scripted().and_then(|add| add.data.as_deref().cloned()) {
             return data;
         }
@@ -77,7 +85,7 @@ impl AddEntry {
         self.value_json(&KeptValue { bytes: (!self.is_truncated()).then_some(data), len: self.data_bytes })
     }
 
-    fn value_json(&self, value: &KeptValue) -> Content {
+    pub(super) fn value_json(&self, value: &KeptValue) -> Content {
         match &value.bytes {
             None => Content::not_loaded(Some(value.len as u64)),
             Some(bytes) if bytes.is_empty() => Content::from("null"),

@@ -7,7 +7,7 @@ use crate::observe::add_log::{AddEntry, AddLog};
 use crate::observe::add_log_loader::AddLogLoader;
 use crate::observe::stored_entry::encode;
 use crate::observe::unsaved::Saved;
-use onceover_backend::record::LogGap;
+use onceover_backend::record::{Flush, LogGap};
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_store::{AddLogChange, Storage, StoreError, StoredAdd};
 use serde::{Deserialize, Serialize};
@@ -16,9 +16,16 @@ const SAVE_INTERVAL: Millis = Millis(100);
 const RETRY_INTERVAL: Millis = Millis(500);
 /// How many sequence numbers are reserved at a time.
 const RESERVE_STEP: u64 = 10_000;
-/// The limits of one save. They allow for 1,000 adds per second, each with a start and an end, and for catching up after a burst.
+/// The limits of one save. They apply to the recent adds, and again to all other changes.
 const NORMAL: Budget = Budget { rows: 500, bytes: 4 << 20 };
-/// The limits while changes arrive faster than [`NORMAL`] could save them. The broker needs its time for clients then.
+/// The limits for the other changes while workers are busy, but all earlier adds are saved.
+const BUSY: Budget = Budget { rows: 1_000, bytes: 4 << 20 };
+/// The most changes between two saves that [`BUSY`] can keep up with. A job's start, end and removal usually share one write.
+const BUSY_CHANGES_MAX: u64 = 3_000;
+/// Adds are saved before everything else, unless they exceed this rate by more than [`BURST_ADDS_MAX`].
+const ADDS_PER_SECOND_MAX: u64 = 1_200;
+const BURST_ADDS_MAX: u64 = 1_500;
+/// The limits for the other changes while they arrive faster than they could be saved. The broker needs its time for clients then.
 const OVERLOADED: Budget = Budget { rows: 50, bytes: 256 << 10 };
 const UNLIMITED: Budget = Budget { rows: usize::MAX, bytes: usize::MAX };
 
@@ -39,11 +46,39 @@ struct State {
     /// The time of the oldest change that may not be saved.
     behind_since: Option<Timestamp>,
     gaps: Vec<LogGap>,
+    /// Whether the records were compared with the stored jobs after each gap, which version 0.5.0 did not do.
+    is_reconciled: bool,
+    flushes: Vec<Flush>,
     last_evicted: [u64; 2],
+}
+
+/// Measures the rate of adds from one save to the next.
+#[derive(Default)]
+struct AddRate {
+    at: Timestamp,
+    newest_seq: u64,
+    /// The adds beyond [`ADDS_PER_SECOND_MAX`].
+    excess: u64,
+}
+
+impl AddRate {
+    /// Returns whether adds are arriving too fast to save them at once.
+    fn update(&mut self, now: Timestamp, newest_seq: u64) -> bool {
+        let allowed = now.since(self.at).0.clamp(0, 1_000).unsigned_abs() * ADDS_PER_SECOND_MAX / 1_000;
+        let excess =
+            self.excess.min(BURST_ADDS_MAX).saturating_sub(allowed) + newest_seq.saturating_sub(self.newest_seq);
+        *self = AddRate { at: now, newest_seq, excess };
+        excess > BURST_ADDS_MAX
+    }
 }
 
 #[derive(Default)]
 pub(crate) struct AddLogSaver {
+    /// Whether the loaded records may contradict the stored jobs.
+    pub(crate) has_new_gap: bool,
+    add_rate: AddRate,
+    /// The adds after this number have arrived at a normal rate, and are not saved yet.
+    recent_after: u64,
     /// False if the database is not a file.
     is_enabled: bool,
     state: State,
@@ -81,13 +116,18 @@ impl AddLogSaver {
             return Ok(AddLogSaver { is_enabled, state, ..AddLogSaver::default() });
         };
         log.gaps = std::mem::take(&mut state.gaps);
+        log.flushes = std::mem::take(&mut state.flushes);
+        let has_new_gap = state.behind_since.is_some() || (!state.is_reconciled && !log.gaps.is_empty());
         log.set_last_evicted(state.last_evicted);
         if let Some(since) = state.behind_since.take() {
             log.add_gap(LogGap { after: state.complete_through, before: state.reserved + 1, from: since.0, to: now.0 });
         }
         state.complete_through = state.reserved;
         let loader = Some(AddLogLoader::new(now, state.reserved));
-        let mut saver = AddLogSaver { is_enabled, state, loader, ..AddLogSaver::default() };
+        let recent_after = state.reserved;
+        let add_rate = AddRate { at: now, newest_seq: recent_after, excess: 0 };
+        let mut saver =
+            AddLogSaver { is_enabled, state, loader, has_new_gap, add_rate, recent_after, ..AddLogSaver::default() };
         saver.load_step(log, storage);
         Ok(saver)
     }
@@ -164,6 +204,14 @@ impl AddLogSaver {
         }
     }
 
+    /// Deletes the stored entries of a cleared log now, if that has not succeeded yet.
+    pub(crate) fn finish_erasing(&mut self, log: &mut AddLog, storage: &mut impl Storage) -> Result<(), StoreError> {
+        if storage.file().is_some() && log.is_erasing() {
+            self.save(NORMAL, true, log, storage)?;
+        }
+        Ok(())
+    }
+
     fn load_step(&mut self, log: &mut AddLog, storage: &impl Storage) {
         let Some(mut loader) = self.loader.take() else { return };
         match loader.step(log, storage) {
@@ -198,11 +246,13 @@ impl AddLogSaver {
         if !is_due && !is_urgent {
             return;
         }
-        let is_overloaded = log.changes - self.changes > NORMAL.rows as u64;
+        if self.add_rate.update(now, log.newest_seq()) {
+            self.recent_after = log.newest_seq();
+        }
+        let budget = self.budget(log);
         self.changes = log.changes;
         // An unannounced change leaves the log marked as behind, so that the next ones need no transaction of their own.
-        let saved =
-            self.save(if is_overloaded { OVERLOADED } else { NORMAL }, is_due || log.is_erasing(), log, storage);
+        let saved = self.save(budget, is_due || log.is_erasing(), log, storage);
         if let Err(error) = &saved
             && !self.has_failed
             && !matches!(error, StoreError::Busy { .. })
@@ -214,6 +264,19 @@ impl AddLogSaver {
         self.due_at = self.state.behind_since.map(|_| now.plus(pause));
     }
 
+    /// Returns the limits for everything but the recent adds.
+    fn budget(&self, log: &AddLog) -> Budget {
+        let changes = log.changes - self.changes;
+        let has_backlog = log.unsaved(self.recent_after).next().is_some_and(|entry| entry.saved == Saved::Never);
+        if !has_backlog && changes <= BUSY_CHANGES_MAX {
+            BUSY
+        } else if changes <= NORMAL.rows as u64 {
+            NORMAL
+        } else {
+            OVERLOADED
+        }
+    }
+
     /// Returns whether nothing is left to save. With `may_complete`, the log then stops being marked as behind.
     fn save(
         &mut self,
@@ -222,10 +285,19 @@ impl AddLogSaver {
         log: &mut AddLog,
         storage: &mut impl Storage,
     ) -> Result<bool, StoreError> {
-        let (written, has_all_entries) =
-            if log.needs_rewrite { take(log.after(0), UNLIMITED) } else { take(log.unsaved(), budget) };
+        let (mut written, mut has_all_entries) = if log.needs_rewrite {
+            take(log.after(0), UNLIMITED)
+        } else {
+            take(log.after(self.recent_after).filter(|entry| entry.saved == Saved::Never), NORMAL)
+        };
+        let recent_after = written.last().map_or(self.recent_after, |row| row.number);
+        if !log.needs_rewrite {
+            let (others, has_all_others) = take(log.unsaved(self.recent_after), budget);
+            written.extend(others);
+            has_all_entries &= has_all_others;
+        }
         // Deleting more rows than are written keeps the file within the log's limits.
-        let deleted_max = if log.is_erasing() { usize::MAX } else { budget.rows.saturating_mul(2) };
+        let deleted_max = if log.is_erasing() { usize::MAX } else { budget.rows.max(written.len()) * 2 };
         let deleted: Vec<u64> = log.deleted().take(deleted_max).collect();
         let mut state = self.state.clone();
         let is_complete = has_all_entries && deleted.len() < deleted_max;
@@ -241,6 +313,7 @@ impl AddLogSaver {
         })?;
         log.mark_saved(written.iter().map(|row| row.number), deleted.len());
         self.state = state;
+        self.recent_after = recent_after;
         Ok(is_complete)
     }
 }
@@ -264,7 +337,13 @@ fn take<'a>(entries: impl Iterator<Item = &'a AddEntry>, budget: Budget) -> (Vec
 }
 
 fn to_json(state: &State, log: &AddLog) -> String {
-    let state = State { gaps: log.gaps().to_vec(), last_evicted: log.last_evicted(), ..state.clone() };
+    let state = State {
+        gaps: log.gaps().to_vec(),
+        is_reconciled: true,
+        flushes: log.flushes.clone(),
+        last_evicted: log.last_evicted(),
+        ..state.clone()
+    };
     serde_json::to_string(&state).unwrap_or_default()
 }
 
@@ -275,15 +354,15 @@ impl AddLog {
         self.needs_rewrite || self.has_flushed_rows
     }
 
-    /// Returns the entries to save, most important first.
-    fn unsaved(&self) -> impl Iterator<Item = &AddEntry> {
+    /// Returns the entries to save, most important first, except for new ones with a greater number than `through`.
+    fn unsaved(&self, through: u64) -> impl Iterator<Item = &AddEntry> {
         let new = self
             .keyed
             .new_discarded()
             .chain(self.plain.new_discarded())
             .chain(self.keyed.new_others())
             .chain(self.plain.new_others());
-        new.chain(self.keyed.outdated()).chain(self.plain.outdated())
+        new.filter(move |entry| entry.seq <= through).chain(self.keyed.outdated()).chain(self.plain.outdated())
     }
 
     fn deleted(&self) -> impl Iterator<Item = u64> {

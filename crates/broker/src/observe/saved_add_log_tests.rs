@@ -3,6 +3,7 @@
 use super::*;
 use crate::common::limits::ADD_LOG_ENTRIES_MAX;
 use crate::observe::add_log::{AddSource, InvalidEntry, LoggedAdd};
+use crate::observe::job_record::{JobStep, Worker};
 use onceover_engine::api::effects::{AddFacts, AddRecord, Decision};
 use onceover_engine::api::effects::{AttemptEvent, Transition};
 use onceover_engine::model::ids::{Generation, JobId, Origin};
@@ -179,6 +180,33 @@ fn under_load_discarded_payloads_are_saved_first() {
     let log = log.crash();
     assert_eq!(log.log.iter().filter(|entry| entry.decided().is_some()).count(), 50);
     assert_eq!((log.log.len(), log.log.gaps().len()), (5 * OVERLOADED.rows, 1));
+}
+
+#[test]
+fn neither_workers_nor_an_earlier_burst_delay_new_adds() {
+    let mut log = Saving::new();
+    log.add(vec![invalid(); 5_000]);
+    log.wait(1);
+    for _ in 0..20 {
+        log.add(vec![full(10_000); 100]);
+        log.log.changes += 10_000;
+        log.wait(1);
+    }
+    assert_eq!(log.crash().log.iter().filter(|entry| entry.decided().is_some()).count(), 2_000);
+}
+
+#[test]
+fn the_runs_of_busy_workers_are_saved_at_once() {
+    let mut log = Saving::new();
+    log.add(vec![full(3); 3_000]);
+    let mut log = log.restart();
+    for seq in 1..=3_000 {
+        log.saver.before_commit(log.now, 0, &log.log, &mut log.store);
+        log.log.record_step_of(seq, AT.0, JobStep::Started(Worker::default()));
+        log.log.record_step_of(seq, AT.0, JobStep::Completed { result: None });
+        log.wait(usize::from(seq % 1_000 == 0));
+    }
+    assert_eq!(log.crash().log.iter().filter(|entry| entry.record.is_some()).count(), 3_000);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use crate::observe::add_log::{AddEntry, AddSource, Category};
 use crate::observe::job_record::JobStep;
 use arcstr::ArcStr;
+use onceover_backend::record::Flush;
 use onceover_backend::trace::{Expiry, Library, OverwrittenJob, PreviousJob};
 use onceover_backend::{Add, Content, Decision, JobState, QueueName, QueueSystem, scripted};
 use onceover_engine::model::fault::Fault;
@@ -29,7 +30,7 @@ pub enum ScriptEvent {
     /// The connection of a worker has closed.
     Disconnected(ConnId),
     /// One database, or all of them, was emptied. The job IDs in its adds would name other jobs.
-    Flushed(Option<u8>),
+    Flushed(Box<Flush>),
 }
 
 /// A change to a BullMQ or Bull job.
@@ -112,6 +113,9 @@ pub struct CommonFields {
     #[serde(skip)]
     pub is_owner_gone: bool,
     pub has_children: bool,
+    /// Whether the job ID was sent as a number with more digits than Redis keeps.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_long_id: bool,
     /// If the add's transaction added a flow: the add's position in it, from 1, and its number of adds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub batch: Option<(u32, u32)>,

@@ -1,7 +1,7 @@
 //! Reads the add log with `ListAdds`.
 
 use crate::{Client, parse};
-use onceover_backend::record::LogGap;
+use onceover_backend::record::{Flush, LogGap};
 use onceover_backend::{
     Add, AddsMode, Content, Decision, Error, ErrorKind, JobState, Omission, Page, Pages, async_trait, scripted,
 };
@@ -22,6 +22,7 @@ pub struct AddPages {
     has_gap: bool,
     /// The log's gaps within the range that was read.
     crash_gaps: Vec<LogGap>,
+    flushes: Vec<Flush>,
     /// The highest number of an add that the log has evicted. An older broker does not report it.
     dropped: Option<u64>,
 }
@@ -43,6 +44,7 @@ impl AddPages {
             cursor: None,
             has_gap: false,
             crash_gaps: Vec::new(),
+            flushes: Vec::new(),
             dropped: None,
         }
     }
@@ -52,6 +54,9 @@ impl AddPages {
         let request = json!({ "cmd": "ListAdds", "queue": self.queue, "system": self.system, "before": before, "after": after, "limit": PAGE_ADDS_MAX });
         let response = self.client.connection().query(request).await?;
         self.dropped = response["data"]["dropped"].as_u64();
+        if self.mode == AddsMode::Past {
+            self.flushes = parse_flushes(&response);
+        }
         for gap in parse_gaps(&response) {
             let is_new = self.mode == AddsMode::Past || self.cursor.is_some_and(|cursor| gap.before > cursor + 1);
             if is_new && !self.crash_gaps.contains(&gap) {
@@ -108,12 +113,17 @@ impl Pages<Add> for AddPages {
             .then(|| Omission::Unreadable { part: "some adds".to_owned(), error })
             .into_iter()
             .chain(Omission::log_gaps(&self.crash_gaps))
+            .chain(Omission::flushes(&self.flushes))
             .collect()
     }
 }
 
 pub(super) fn parse_gaps(response: &Value) -> Vec<LogGap> {
     serde_json::from_value(response["data"]["gaps"].clone()).unwrap_or_default()
+}
+
+pub(super) fn parse_flushes(response: &Value) -> Vec<Flush> {
+    serde_json::from_value(response["data"]["flushes"].clone()).unwrap_or_default()
 }
 
 fn sequence(add: &Add) -> Option<u64> {

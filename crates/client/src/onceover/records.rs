@@ -1,8 +1,8 @@
 //! Reads the records of jobs from the add log, with `ListAdds`.
 
-use super::adds::parse_gaps;
+use super::adds::{parse_flushes, parse_gaps};
 use crate::Client;
-use onceover_backend::record::{LogGap, RecordedJob};
+use onceover_backend::record::{Flush, LogGap, RecordedJob};
 use onceover_backend::{Error, ErrorKind, Job, JobsQuery, Omission, Page, Pages, async_trait};
 use serde_json::{Value, json};
 
@@ -25,7 +25,14 @@ impl Client {
 
     /// Lists the removed jobs of every library, newest add first. Queues are named by their local IDs.
     pub fn removed_jobs(&self, query: JobsQuery) -> Box<dyn Pages<Job>> {
-        Box::new(RemovedPages { client: self.clone(), query, before: None, unsearched: 0, gaps: Vec::new() })
+        Box::new(RemovedPages {
+            client: self.clone(),
+            query,
+            before: None,
+            unsearched: 0,
+            gaps: Vec::new(),
+            flushes: Vec::new(),
+        })
     }
 }
 
@@ -47,6 +54,7 @@ struct RemovedPages {
     before: Option<u64>,
     unsearched: u64,
     gaps: Vec<LogGap>,
+    flushes: Vec<Flush>,
 }
 
 #[async_trait]
@@ -56,6 +64,7 @@ impl Pages<Job> for RemovedPages {
         let response = self.client.connection().query(request).await?;
         let records = parse_records(&response, true)?;
         self.gaps = parse_gaps(&response);
+        self.flushes = parse_flushes(&response);
         let Some(oldest) = records.last() else { return Ok(None) };
         self.before = Some(oldest.seq);
         let mut rows = Vec::new();
@@ -74,6 +83,7 @@ impl Pages<Job> for RemovedPages {
             .then_some(Omission::Unsearched(self.unsearched))
             .into_iter()
             .chain(Omission::log_gaps(&self.gaps))
+            .chain(Omission::flushes(&self.flushes))
             .collect()
     }
 }

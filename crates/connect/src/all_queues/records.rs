@@ -11,10 +11,12 @@ impl AllQueues {
         let queue = &detail.job.queue.name;
         let records = broker.recorded_jobs(queue, &detail.job.id, false).await?;
         let is_same_system = |other: &str| QueueSystem::split_local_id(other).0 == QueueSystem::split_local_id(queue).0;
-        if let Some(record) =
-            records.into_iter().find(|record| is_same_system(&record.queue) && record.removed_at.is_none())
+        if let Some(record) = records
+            .into_iter()
+            .find(|record| is_same_system(&record.queue) && record.removed_at.is_none() && !record.is_lost)
         {
             detail.runs = record.runs;
+            detail.edits = record.edits;
             detail.omitted_runs = record.omitted_runs;
         }
         Ok(())

@@ -65,6 +65,16 @@ impl Effects {
         self.record(job.generation, at, Transition::Started { conn, owner, identity });
     }
 
+    /// Names the client that made the edits among the steps from index `first` on.
+    pub(crate) fn attribute_edits(&mut self, first: usize, origin: Origin) {
+        let Origin::Client { conn: editor, .. } = origin else { return };
+        for event in self.attempts.iter_mut().skip(first) {
+            if let Transition::Edited { conn, .. } = &mut event.change {
+                *conn = Some(editor);
+            }
+        }
+    }
+
     /// Records that an attempt has ended without finishing the job. Call this after the job's state has changed.
     pub(crate) fn record_requeue(&mut self, job: &Job, at: Timestamp) {
         self.record(job.generation, at, Transition::Requeued { due_at: job.run_at });
@@ -111,8 +121,12 @@ pub enum Transition {
     Failed {
         error: Option<String>,
     },
+    /// A finished job was queued again.
+    Retried,
     Edited {
         data: Option<Payload>,
+        /// `None` unless a connected client made the edit.
+        conn: Option<ConnId>,
     },
     Removed {
         logs: Vec<LogLine>,

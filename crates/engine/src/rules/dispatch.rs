@@ -47,7 +47,12 @@ impl Engine {
             Command::Webhook(request) => self.webhook(now, request, effects)?,
             Command::DeadLetter(request) => self.dead_letters(now, request)?,
             Command::Schedule(request) => self.dispatch_schedule(now, request, effects)?,
-            Command::Job(change) => self.change_job(now, change, effects)?,
+            Command::Job(change) => {
+                let first = effects.attempts.len();
+                let reply = self.change_job(now, change, effects)?;
+                effects.attribute_edits(first, origin);
+                reply
+            }
             Command::Key(change) => self.change_key(now, change)?,
             Command::Queue(change) => self.change_queue(now, change, effects),
             Command::Rule(request) => return self.dispatch_rule(now, origin, request, effects),

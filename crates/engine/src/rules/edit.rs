@@ -90,7 +90,7 @@ impl Engine {
             job.links_mut();
         }
         self.dirty.job_data(generation);
-        effects.record(generation, now, Transition::Edited { data });
+        effects.record(generation, now, Transition::Edited { data, conn: None });
         Reply::Ok
     }
 

@@ -431,6 +431,7 @@ impl Engine {
             None,
             None,
         );
+        self.retried_jobs.push(generation);
         self.enter(generation, now);
         if had_result {
             self.dirty.job_result(generation);

@@ -123,6 +123,8 @@ pub struct Engine {
     pub(crate) failed_children: VecDeque<FailedChild>,
     /// The jobs that this step has removed, with their log lines, until the step reports them.
     pub(crate) removed_jobs: Vec<(Generation, Timestamp, Vec<LogLine>)>,
+    /// The finished jobs that were queued again, until the effects report them.
+    pub(crate) retried_jobs: Vec<Generation>,
     /// Active jobs, keyed by the connection that pulled them.
     pub(crate) delivered: FxHashMap<ConnId, RankedSet<Generation>>,
     pub(crate) delivered_lists: DeliveredLists,

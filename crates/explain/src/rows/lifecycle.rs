@@ -1,9 +1,9 @@
 //! The spans of a job's lifecycle chart.
 
 use crate::api::view::{JobState, LifeSpan};
-use crate::text::record::run_text;
+use crate::text::record::{edit_text, run_text};
 use onceover_backend::JobState as BackendState;
-use onceover_backend::record::{Run, RunOutcome};
+use onceover_backend::record::{PayloadEdit, Run, RunOutcome};
 
 pub fn wait_span(from: i64, to: Option<i64>) -> LifeSpan {
     let text = if to.is_some() { "Waited for a worker" } else { "Waiting to start" };
@@ -63,6 +63,12 @@ pub fn run_spans(runs: &[Run], omitted_runs: u64, present: &Present) -> Vec<Life
     spans
 }
 
+/// Returns `None` if there are no edits.
+pub fn edit_spans(edits: &[PayloadEdit]) -> Option<Vec<LifeSpan>> {
+    let spans = edits.iter().map(|edit| span(edit.at, Some(edit.at), JobState::Waiting, &edit_text(edit)));
+    (!edits.is_empty()).then(|| spans.collect())
+}
+
 fn spans_of_run(run: &Run, end: Option<i64>) -> Vec<LifeSpan> {
     let state = match run.outcome {
         RunOutcome::Completed => JobState::Completed,
@@ -72,6 +78,7 @@ fn spans_of_run(run: &Run, end: Option<i64>) -> Vec<LifeSpan> {
     let ran = LifeSpan {
         worker: run.worker.clone(),
         stack: run.stack.clone(),
+        payload: run.payload.as_deref().map(str::to_owned),
         ..span(run.started_at, end, state, &run_text(run))
     };
     match run.disconnected_at.filter(|at| end.is_none_or(|end| *at < end)) {
@@ -111,5 +118,5 @@ pub fn unrecorded_span(from: i64, to: Option<i64>) -> LifeSpan {
 }
 
 pub fn span(from: i64, to: Option<i64>, state: JobState, text: &str) -> LifeSpan {
-    LifeSpan { from, to, state, text: text.to_owned(), worker: None, stack: None }
+    LifeSpan { from, to, state, text: text.to_owned(), worker: None, stack: None, payload: None }
 }

@@ -1,6 +1,6 @@
 //! Describes values and rows that a backend did not load.
 
-use crate::text::record::gaps_note;
+use crate::text::record::{flushes_note, gaps_note};
 use crate::text::words::{plural, visible};
 use onceover_backend::{Content, JobState, Omission, format_bytes};
 use std::borrow::Cow;
@@ -62,6 +62,7 @@ pub fn omission_note(omission: &Omission, noun: &str) -> String {
             example = visible(names.first().map_or("", String::as_str)),
         ),
         Omission::LogGaps(gaps) => gaps_note(gaps).unwrap_or_default(),
+        Omission::Flushes(flushes) => flushes_note(flushes).unwrap_or_default(),
         Omission::ExactOrder => format!("The order is approximate, because this server cannot sort so many {noun}s."),
         Omission::Outdated => "It was read from a replica whose data may be out of date.".to_owned(),
         Omission::WrongType { name, found } => format!(

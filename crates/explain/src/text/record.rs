@@ -5,7 +5,7 @@ use crate::api::view::AddEnd;
 use crate::text::words::{backend_state_view, plural, visible};
 use jiff::tz::TimeZone;
 use onceover_backend::JobState;
-use onceover_backend::record::{JobEnd, LogGap, Run, RunOutcome};
+use onceover_backend::record::{Flush, JobEnd, LogGap, PayloadEdit, Run, RunOutcome};
 
 const ERROR_CHARS_MAX: usize = 160;
 
@@ -34,6 +34,37 @@ pub fn gaps_note(gaps: &[LogGap]) -> Option<String> {
     ))
 }
 
+/// Describes the newest flush, and sums up the others. Returns `None` if there are none.
+pub fn flushes_note(flushes: &[Flush]) -> Option<String> {
+    let (last, earlier) = flushes.split_last()?;
+    let target = last.database.map_or_else(|| "all Redis databases".to_owned(), |db| format!("Redis database {db}"));
+    let mut note = format!(
+        "Client {} flushed {target} at {}, which deleted {} and {}.",
+        visible(&last.client),
+        local_time(last.at),
+        plural(last.jobs, "job"),
+        plural(last.adds, "logged add")
+    );
+    if !earlier.is_empty() {
+        let jobs = plural(earlier.iter().map(|flush| flush.jobs).sum(), "job");
+        note += &match earlier.len() {
+            1 => format!(" The flush before it deleted {jobs}."),
+            count => format!(" The {count} flushes before it deleted {jobs}."),
+        };
+    }
+    Some(note)
+}
+
+pub fn edit_text(edit: &PayloadEdit) -> String {
+    let editor = match &edit.client {
+        _ if edit.is_by_worker => " by the job's worker".to_owned(),
+        Some(client) => format!(" by {}", crate::text::words::code(client)),
+        None => String::new(),
+    };
+    let late = if edit.is_late { " after the last run had started. No run received the change" } else { "" };
+    format!("Payload edited{editor}{late}")
+}
+
 fn local_time(at: i64) -> String {
     let time = jiff::Timestamp::from_millisecond(at).unwrap_or_default();
     time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S %Z").to_string()
@@ -58,6 +89,9 @@ pub fn end_sentence(end: &JobEnd) -> String {
         (JobState::Completed, _) => format!("The job completed{runs}{removal}."),
         (JobState::Failed, Some(error)) => format!("The job failed{runs} with {}{removal}.", first_line(error)),
         (JobState::Failed, None) => format!("The job failed{runs}{removal}."),
+        _ if end.is_lost => {
+            "The job no longer exists. The broker stopped before it had saved how the job ended.".to_owned()
+        }
         _ => "The job no longer exists.".to_owned(),
     }
 }

@@ -6,7 +6,7 @@ use onceover_backend::Refusal;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::deduplication_rule::as_sent;
 use onceover_engine::model::job_spec::Add;
-use onceover_explain::api::result::{Outcome, done};
+use onceover_explain::api::result::{Outcome, done, refused};
 use onceover_explain::api::view::RefusalCode;
 
 /// Returns a logged add as its client sent it.
@@ -33,9 +33,19 @@ pub fn add_for_replay(core: &CoreView<'_>, seq: u64) -> Result<Add, (RefusalCode
 pub async fn clear_log(broker: &BrokerHandle) -> Outcome {
     broker.clear_log().map_err(|error| broker_error(broker, &error))?;
     // The core handles messages in order, so this read completes after the log is cleared.
-    let mut message = "Cleared the add log. Jobs and keys were not changed.".to_owned();
-    if read_core(broker, |core| core.storage.file().is_some() && core.add_log.is_erasing()).await? {
-        message += " The entries stay in the database until it can be written again.";
-    }
-    Ok(done(message))
+    read_core(broker, |_| ()).await?;
+    let Err(error) = broker.erase_deleted().await.map_err(|error| broker_error(broker, &error))? else {
+        return Ok(done("Cleared the add log. Jobs and keys were not changed.".to_owned()));
+    };
+    let rest = if read_core(broker, |core| core.add_log.is_erasing()).await? {
+        "The entries are still in the database, and can return after a restart."
+    } else {
+        "The entries were deleted, but payloads may still be readable in the database file."
+    };
+    let cause = error.to_string();
+    let cause = cause.trim_end_matches('.');
+    Ok(refused(
+        RefusalCode::NotPossible,
+        format!("Erasing the add log failed: {cause}. {rest} Fix the cause, and clear the log again."),
+    ))
 }

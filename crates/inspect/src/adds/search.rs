@@ -19,7 +19,7 @@ use onceover_explain::api::view::{AddCounts, AddGroup, AddRow, AddsPage, ApiErro
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::limits::{LOG_STEP_MAX, PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
 use onceover_explain::rows::add::{Field, build_filter};
-use onceover_explain::text::record::gaps_note;
+use onceover_explain::text::record::{flushes_note, gaps_note};
 use onceover_explain::text::words::count;
 use std::cell::Cell;
 use std::collections::HashMap;
@@ -293,6 +293,7 @@ impl Results {
             matched: query.after.map_or(0, |after| after.matched),
             scanned: query.after.map_or(0, |after| after.scanned),
             gap: join_notes([
+                flushes_note(&core.add_log.flushes(core.now)),
                 gaps_note(core.add_log.gaps()),
                 core.add_log.has_gaps().then(|| "Older adds without a key or job ID are not kept.".to_owned()),
             ]),

@@ -97,6 +97,7 @@ pub fn describe(core: &CoreView<'_>, job: &Job) -> (JobDetail, Option<Payload>) 
             .is_some_and(|rare| rare.remove_dependency_on_failure || rare.ignore_dependency_on_failure),
         runs,
         omitted_runs,
+        edits: core.add_log.creator(job.generation).map(|entry| entry.edits()).unwrap_or_default(),
     };
     (detail, data)
 }
@@ -104,13 +105,14 @@ pub fn describe(core: &CoreView<'_>, job: &Job) -> (JobDetail, Option<Payload>) 
 /// Returns the runs in the add log, or else those in the job's own timeline, and how many came before them.
 fn runs(core: &CoreView<'_>, job: &Job) -> (Vec<Run>, u64) {
     let steps = job.timeline();
-    if let Some(record) = core.add_log.creator(job.generation).and_then(|entry| entry.record.as_ref())
+    if let Some(entry) = core.add_log.creator(job.generation)
+        && let Some(record) = &entry.record
         && let Some(first) = record.runs.first()
     {
         // A crash can have lost the earliest runs.
         let earlier = steps.iter().filter(|step| step.state == State::Active && step.at.0 < first.started_at).count();
-        let runs = record.runs.iter().map(|run| run.labeled(|worker| label(core, worker)));
-        return (runs.collect(), record.omitted_runs.max(earlier as u64));
+        let runs = entry.labeled_runs(|worker| label(core, worker));
+        return (runs, record.omitted_runs.max(earlier as u64));
     }
     let runs: Vec<Run> = (0..steps.len()).filter_map(|index| timeline_run(core, job, &steps[index..])).collect();
     // A full timeline lacks the newest runs.

@@ -229,6 +229,9 @@ pub(crate) fn record_row(recorded: &RecordedJob) -> Value {
     row["removedAt"] = recorded.removed_at.into();
     row["logs"] = json!(recorded.logs);
     row["runs"] = json!(recorded.runs);
+    if !recorded.edits.is_empty() {
+        row["edits"] = json!(recorded.edits);
+    }
     row["omittedRuns"] = recorded.omitted_runs.into();
     row
 }

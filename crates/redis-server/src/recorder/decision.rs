@@ -10,6 +10,9 @@ use onceover_keyspace::{Bytes, Command, Keyspace, Reply, number};
 use std::num::NonZeroI64;
 use std::sync::Arc;
 
+/// Redis's Lua writes a number from this size on with an exponent and at most 14 digits.
+const ROUNDED_ID_MIN: f64 = 1e14;
+
 /// One database, read through ordinary commands.
 pub(super) struct Data<'a>(pub(super) &'a mut Keyspace, pub(super) u8);
 
@@ -35,6 +38,10 @@ impl Data<'_> {
         };
         let states = [JobState::Delayed, JobState::Completed, JobState::Failed, JobState::WaitingChildren];
         states.into_iter().find(has_job).unwrap_or(JobState::Waiting)
+    }
+
+    fn key_expiry(&mut self, request: &Request<'_>, now: i64) -> Option<Expiry> {
+        expiry(&self.read(&[b"pttl", &[request.prefix, b"de:", request.key?].concat()]), now)
     }
 
     fn watch(&mut self, parts: &[&[u8]]) -> Watched {
@@ -143,18 +150,18 @@ impl<'a> PendingAdd<'a> {
         });
         let key_after = match &owner {
             Some((_, _, [_, Effect::Kept, _])) => key_before,
-            _ => {
-                request.key.and_then(|key| expiry(&data.read(&[b"pttl", &[request.prefix, b"de:", key].concat()]), now))
-            }
+            _ => data.key_expiry(&request, now),
         };
-        let returned = returned_id(reply)?;
+        let is_numeric =
+            job != Effect::Absent && request.numeric_id.is_some_and(|id| *reply == Reply::Integer(id as i64));
+        let returned = if is_numeric { Some(&id) } else { returned_id(reply)? };
         let (mut error, mut replaced_job, mut existing_data) = (None, None, None);
         let decision = match (owner, reply) {
             (_, Reply::Error(cause)) => {
                 error = Some(cause.0.to_string());
                 Some(Code::RejectedInvalid)
             }
-            (_, Reply::Integer(code @ ..0)) => {
+            (_, Reply::Integer(code @ ..0)) if !is_numeric => {
                 error = Some(code.to_string());
                 Some(Code::RejectedInvalid)
             }
@@ -180,7 +187,7 @@ impl<'a> PendingAdd<'a> {
         };
         let is_by_key = matches!(decision, Some(Code::Extended | Code::ExistingKey));
         let existing = returned.filter(|_| is_by_key || decision == Some(Code::ExistingJobId));
-        let allows_faults = error.is_none() && matches!(reply, Reply::Bulk(_));
+        let allows_faults = error.is_none() && (is_numeric || matches!(reply, Reply::Bulk(_)));
         let mut add = describe(&request, existing_data.as_deref());
         add.job = returned.and_then(|id| text(id));
         add.key_after = key_after;
@@ -235,6 +242,7 @@ fn describe(request: &Request<'_>, existing_data: Option<&[u8]>) -> ScriptedAdd 
     }
     add.job_timestamp = request.timestamp.and_then(NonZeroI64::new);
     add.has_children = request.has_children;
+    add.has_long_id = request.numeric_id.is_some_and(|id| id.abs() >= ROUNDED_ID_MIN);
     if let Some(existing) = existing_data.filter(|existing| *existing != request.data).map(content)
         && !add.data.as_ref().is_some_and(|data| data.is_same_json(&existing))
     {

@@ -9,7 +9,8 @@ use onceover_broker::observe::add_log::AddSource;
 use onceover_broker::observe::job_record::{JobStep, Worker};
 use onceover_broker::observe::scripted::{ScriptEvent, ScriptedJobEvent};
 use onceover_engine::time::Timestamp;
-use onceover_keyspace::{Kind, Reply};
+use onceover_keyspace::{Kind, Reply, number};
+use std::num::NonZeroI64;
 
 /// The colons of a Redis key that are tried as the end of its queue's prefix.
 const PREFIX_COLONS_MAX: usize = 8;
@@ -23,9 +24,19 @@ impl State {
     #[inline]
     pub(crate) fn observe_job(&mut self, db: u8, command: &str, args: &[&[u8]]) {
         match (command, args) {
-            ("hset" | "hmset", [_, job, b"processedOn", _, fields @ ..]) => _ = self.observe_start(db, job, fields),
-            ("hset", [_, job, b"data", data]) => {
-                _ = self.observe_step(db, job, JobStep::Edited { data: (*data).into() })
+            ("hset" | "hmset", [_, job, b"processedOn", at, fields @ ..]) => {
+                _ = self.observe_start(db, job, at, fields)
+            }
+            ("hset" | "hmset", [_, job, b"data", data]) => {
+                let editor = self.client().identity.clone().map_or(AddSource::App, AddSource::Client);
+                self.observe_step(db, job, JobStep::Edited { data: (*data).into(), editor: Some(editor) });
+            }
+            ("zrem", [_, set, ..]) if set.ends_with(b":failed") || set.ends_with(b":completed") => {
+                self.script.may_retry = true
+            }
+            ("lpush" | "rpush", [_, list, ids @ ..]) if self.script.may_retry => self.observe_retry(db, list, ids),
+            ("zadd", [_, set, _, id]) if self.script.may_retry && set.ends_with(b":prioritized") => {
+                self.observe_retry(db, set, &[*id])
             }
             ("hset" | "hmset", [_, job, fields @ ..]) => _ = self.observe_error(db, job, fields),
             ("set", [_, lock, _, b"PX", _]) if lock.ends_with(b":lock") => _ = self.observe_lock(db, lock),
@@ -77,14 +88,23 @@ impl State {
         (matches!(event.step, JobStep::Requeued { .. }) && is_job(event.id.as_bytes())).then_some(&mut event.step)
     }
 
-    fn observe_start(&mut self, db: u8, job: &[u8], fields: &[&[u8]]) -> Option<()> {
+    fn observe_start(&mut self, db: u8, job: &[u8], processed_on: &[u8], fields: &[&[u8]]) -> Option<()> {
         let (prefix, id) = self.split_prefix(db, job)?;
         let key = Data(&mut self.keyspace, db).string(&[b"hget", job, b"deid"]);
         let worker = Worker {
             name: field(fields, b"pb").map(|name| excerpt(name).into()),
             client: self.client().identity.clone().map(AddSource::Client),
+            processed_on: number::integer(processed_on).ok().and_then(NonZeroI64::new),
         };
         self.push_job_event(db, prefix, id, key.as_deref(), JobStep::Started(worker))
+    }
+
+    fn observe_retry(&mut self, db: u8, list: &[u8], ids: &[&[u8]]) {
+        if let Some((prefix, b"wait" | b"paused" | b"prioritized")) = self.split_prefix(db, list) {
+            for id in ids {
+                self.push_job_event(db, prefix, id, None, JobStep::Retried);
+            }
+        }
     }
 
     /// Bull 3 delays a job before it removes the job from the active list, and the other libraries afterward.

@@ -5,6 +5,7 @@
 
 mod decision;
 mod finish;
+mod flush;
 mod job_events;
 mod libraries;
 mod page;

@@ -2,6 +2,7 @@
 
 use onceover_backend::Content;
 use onceover_broker::BrokerHandle;
+use onceover_broker::common::clock::wall_now;
 use onceover_broker::observe::add_log::{AddEntry, AddLog};
 use onceover_broker::observe::scripted::ScriptedAdd;
 use onceover_keyspace::Reply;
@@ -25,16 +26,19 @@ pub struct PageRequest {
 
 impl PageRequest {
     /// Returns the numbers of the last evicted add and of the newest one, and the page. Blocks until the core has selected it. Older
-    /// clients accept nothing more, so the log's gaps follow only for `BEFORE 0`, which those clients never send.
+    /// clients accept nothing more, so the log's gaps and flushes follow only for `BEFORE 0`, which those clients never send.
     pub(crate) fn read(self, broker: &BrokerHandle) -> Option<Reply> {
         let wants_gaps = !self.is_ascending && self.start == 0;
-        let (evicted, newest, entries, gaps) = broker.read_add_log(move |log| {
-            (log.last_evicted_scripted(), log.newest_seq(), self.select(log), log.gaps().to_vec())
+        let (evicted, newest, entries, gaps, flushes) = broker.read_add_log(move |log| {
+            let mut flushes = log.flushes(wall_now());
+            flushes.retain(|flush| flush.database.is_none_or(|database| database == self.database));
+            (log.last_evicted_scripted(), log.newest_seq(), self.select(log), log.gaps().to_vec(), flushes)
         })?;
         let adds = entries.iter().filter_map(|entry| Some(encode(entry, entry.scripted()?))).collect();
         let mut items = vec![integer(evicted), integer(newest), Reply::Array(adds)];
         if wants_gaps {
             items.push(Reply::bulk(serde_json::to_string(&gaps).ok()?));
+            items.push(Reply::bulk(serde_json::to_string(&flushes).ok()?));
         }
         Some(Reply::Array(items))
     }

@@ -1,6 +1,6 @@
 //! Recognizes the scripts that add jobs by their arguments.
 
-use onceover_keyspace::number::{format_double, integer};
+use onceover_keyspace::number::integer;
 use onceover_wire::msgpack::{Raw, Value};
 use std::borrow::Cow;
 
@@ -14,6 +14,8 @@ pub(super) struct Request<'a> {
     pub(super) prefix: &'a [u8],
     /// Empty if the library chooses the ID.
     pub(super) custom_id: Cow<'a, [u8]>,
+    /// The custom ID, if it was sent as a number.
+    pub(super) numeric_id: Option<f64>,
     pub(super) name: Option<&'a [u8]>,
     /// The deduplication key, without its prefix.
     pub(super) key: Option<&'a [u8]>,
@@ -50,6 +52,7 @@ impl<'a> Request<'a> {
         Some(Request {
             prefix,
             custom_id: custom_id.into(),
+            numeric_id: None,
             name: Some(name),
             key: Some(key).filter(|key| !key.is_empty()),
             data,
@@ -65,10 +68,13 @@ impl<'a> Request<'a> {
         let Value::Array(items) = Raw::parse(packed).ok()?.value() else { return None };
         let mut items = items.iter().map(Raw::value);
         let prefix = as_bytes(items.next()?)?;
-        let custom_id = match items.next()? {
-            Value::Str(id) => Cow::Borrowed(id),
+        let (custom_id, numeric_id) = match items.next()? {
+            Value::Str(id) => (Cow::Borrowed(id), None),
             // Some versions send a number, which the script formats.
-            number => Cow::Owned(format_double(number.number()?).into_bytes()),
+            number => {
+                let number = number.number()?;
+                (Cow::Owned(number.to_string().into_bytes()), Some(number))
+            }
         };
         let name = as_bytes(items.next()?);
         let timestamp = items.next().and_then(|time| time.number()).map(|time| time as i64);
@@ -81,7 +87,7 @@ impl<'a> Request<'a> {
             has_children |= is_parent_list(item);
         }
         has_children |= keys.iter().any(|key| is_parent_list(key));
-        Some(Request { prefix, custom_id, name, key, data, options, timestamp, has_children })
+        Some(Request { prefix, custom_id, numeric_id, name, key, data, options, timestamp, has_children })
     }
 
     fn of_bull(args: &[&'a [u8]]) -> Option<Request<'a>> {
@@ -92,6 +98,7 @@ impl<'a> Request<'a> {
         Some(Request {
             prefix,
             custom_id: custom_id.into(),
+            numeric_id: None,
             name: Some(name),
             key,
             data,

@@ -9,6 +9,7 @@ use onceover_backend::{
     self as backend, Backend, BoxFuture, Capability, JobAction, JobChange, JobState, Queue, System,
 };
 use onceover_explain::api::view::{Action, ActionStatus, ApiError, BlockingJob, Family, JobDetail, JobRow, TimeEntry};
+use onceover_explain::rows::lifecycle::edit_spans;
 use onceover_explain::text::blocker::{self, FailedJob};
 use onceover_explain::text::queue::job_note;
 
@@ -74,6 +75,7 @@ pub fn describe(opened: OpenedJob, &Snapshot { revision, now }: &Snapshot) -> Jo
         options: values.options,
         times: times.collect(),
         life: lifecycle(&detail, opened.first_wait, now),
+        edits: edit_spans(&detail.edits),
         in_flow: opened.is_in_flow,
         family: opened.family,
         generation: opened.generation,

@@ -43,4 +43,8 @@ pub struct LifeSpan {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub stack: Option<String>,
+    /// For a run of an edited job, the JSON that the run received.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub payload: Option<String>,
 }

@@ -181,6 +181,10 @@ pub struct JobDetail {
     pub times: Vec<TimeEntry>,
     /// The intervals of the job's timeline, oldest first.
     pub life: Vec<LifeSpan>,
+    /// The payload edits, as spans without a length. Absent if none was recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub edits: Option<Vec<LifeSpan>>,
     pub in_flow: bool,
     pub family: Family,
     /// Must be sent back to edit the payload.

@@ -30,7 +30,7 @@ pub use reported::{
 };
 pub use since::{Deferral, KeyChange, Since};
 pub use warnings::{
-    incidental_difference, mistaken_options, mistakes_sentence, shared_notes, traced_facts, unused_options,
+    LONG_ID, incidental_difference, mistaken_options, mistakes_sentence, shared_notes, traced_facts, unused_options,
 };
 
 #[cfg(test)]

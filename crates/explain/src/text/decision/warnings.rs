@@ -16,6 +16,9 @@ const OVERWRITTEN_BYTES_MAX: usize = 200;
 /// The edits by which a misspelled option may differ from the one that is suggested.
 const TYPO_DISTANCE_MAX: usize = 2;
 
+pub const LONG_ID: &str = "`jobId` is a number with more than 14 digits. Redis rounds such a number, so the job would arrive \
+    without its payload, and similar IDs would count as duplicates. Use a string with a prefix, such as `user-42`.";
+
 fn warning(label: &str, text: String) -> Fact {
     Fact { label: label.to_owned(), text, warn: true, kind: None }
 }
@@ -76,6 +79,13 @@ pub fn traced_facts(add: &Add) -> Vec<Fact> {
     facts.extend(incidental_difference(add));
     facts.extend(unknown_options(add).map(|text| warning("unknown option", text)));
     facts.extend(unused_options(add).into_iter().map(|(_, text)| warning("option had no effect", text)));
+    if add.trace.has_long_id {
+        facts.push(warning("Redis would round this ID", LONG_ID.to_owned()));
+    }
+    if add.trace.late_edit_at.is_some() {
+        let text = "The job's payload was edited after its last run had started, so no run received the change.";
+        facts.push(warning("edited too late", text.to_owned()));
+    }
     facts.extend(custom_options(add));
     facts.extend(discarded_options(add));
     if let Some((key, id)) = add.key.as_ref().zip(add.requested_id.as_ref()).filter(|_| add.is_dropped()) {

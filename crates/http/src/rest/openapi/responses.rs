@@ -88,6 +88,7 @@ pub fn schemas() -> Value {
     let adds = json!({
         "adds": list(&schema("LoggedAdd")), "hasMore": boolean, "oldest": nullable("integer"), "newest": integer, "now": integer,
         "dropped": integer, "gaps": list(&json!({ "type": "object" })),
+        "flushes": list(&json!({ "type": "object" })),
     });
     json!({
         "Done": done(json!({}), &[]),
