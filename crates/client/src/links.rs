@@ -65,7 +65,12 @@ impl Client {
             found
                 .consequences
                 .extend((job.links.repeats && job.state.is_unfinished()).then_some(Consequence::EndsSeries));
-            let is_awaited = can_be_awaited(job) && awaited.contains_key(&job.id);
+            let is_awaited = match awaited.get(&job.id) {
+                Some(parents) if job.state == JobState::Completed => {
+                    keeps_results && self.has_result_for(job, parents).await?
+                }
+                parents => parents.is_some(),
+            };
             links.push(JobLinks { is_locked: job.state == JobState::Active, is_awaited, ..found });
         }
         Ok(links)
@@ -128,11 +133,19 @@ impl Client {
         Ok(())
     }
 
-    /// Returns whether the parent that a record names is waiting for its children.
+    /// Returns whether a completed job is the child of one of these parents, and has a result. `Clean` cannot be told to skip a job, so
+    /// a plan may leave out only those that the server keeps by itself.
+    async fn has_result_for(&self, job: &Job, parents: &[String]) -> Result<bool, Error> {
+        let Some(detail) = self.detail(&job.id).await? else { return Ok(false) };
+        Ok(detail.result.is_some() && detail.parent.is_some_and(|parent| parents.contains(&parent)))
+    }
+
+    /// Returns whether the parent that a record names is waiting for that job. The parent's ID may now belong to another job.
     pub(crate) async fn has_waiting_parent(&self, record: &Value) -> Result<bool, Error> {
         let Some(parent) = record["parentId"].as_str() else { return Ok(false) };
-        let response = self.connection.query(json!({ "cmd": "GetState", "id": parent })).await?;
-        Ok(response["state"] == JobState::WaitingChildren.as_str())
+        let Some(parent) = self.row(parent).await? else { return Ok(false) };
+        Ok(parent.job.state == JobState::WaitingChildren
+            && parent.job.links.depends_on.iter().any(|id| record["id"] == id.as_str()))
     }
 
     async fn replay_links(&self, job: &Job) -> Result<JobLinks, Error> {

@@ -33,10 +33,22 @@ pub async fn preview_failure(rows: &CoreRows, id: String) -> Result<JobsPreview,
     let plan = found.jobs.first().map(|job| job.version.clone()).unwrap_or_default();
     let preview = JobsPreview { plan, ..ui::jobs::describe(rows, &found) };
     read_core(&rows.broker, move |core| match failable(core, &job) {
-        Ok(job) => JobsPreview { possible: 1, keys: u64::from(core.engine.holds_key(job)), ..preview },
+        Ok(job) => JobsPreview {
+            possible: 1,
+            keys: u64::from(core.engine.holds_key(job)),
+            note: dependent_note(core, job),
+            ..preview
+        },
         Err(refusal) => JobsPreview { note: Some(refusal.message), ..preview },
     })
     .await
+}
+
+fn dependent_note(core: &CoreView<'_>, job: &Job) -> Option<String> {
+    let dependent = short_id(&core.engine.dependents_of(&job.id).next()?.id);
+    Some(format!(
+        "Job {dependent} depends on this job, and will keep waiting, fail or run without its result, as for any other failure."
+    ))
 }
 
 /// Marks a job as failed, unless it has changed since its preview.
