@@ -31,7 +31,7 @@ def test_stuck_key(broker, redis):
     request = connect(broker, redis)
     [alert] = until("the alert is raised", lambda: request("alerts")["active"])
     same((alert["title"], request("overview")["alerts"]), (f'1 stuck key in queue "{STUCK}"', {"count": 1, "severity": "error"}))
-    contains(" ".join(entry["title"] for entry in request("alerts")["undetected"]), "Endless debouncing")
+    contains(" ".join(entry["title"] for entry in request("alerts")["undetected"]), "Lost changes")
     same(request("muteQueue", queue=STUCK, muted=True, forMs=3_600_000)["ok"], True)
 
     broker.kill()

@@ -181,7 +181,7 @@ def test_first_visit(clock, browser):
             for _ in range(4):
                 check_alerts(world.broker)
                 world.jump(59)
-            return [alert["text"] for alert in check_alerts(world.broker)["active"]]
+            return [alert["text"].partition(".")[0] for alert in check_alerts(world.broker)["active"]]
 
         same(alerts_after_minutes(), [])
         stage.go("history")
@@ -191,7 +191,7 @@ def test_first_visit(clock, browser):
         expect(plot).to_have_attribute("aria-valuenow", "0")
         expect(plot).to_have_attribute("aria-valuetext", re.compile(r"Created \d"))
         world.add("test")
-        same(alerts_after_minutes(), ["1 job is waiting. Start a worker for this queue."])
+        same(alerts_after_minutes(), ["No workers, with 1 job to run"])
 
 
 def test_failing_again(clock):

@@ -13,6 +13,11 @@ const never = () => new Promise(() => {});
 const succeed = async () => {};
 const fail = () => Promise.reject(new Error('service unavailable'));
 
+function schedule(queue, hour, data = {}) {
+  const repeat = { [isBull ? 'cron' : 'pattern']: `0 ${hour} 1 7 *` };
+  return library === 'bullmq6' ? queue.upsertJobScheduler(`at-${hour}`, repeat, { name: 'yearly', data }) : queue.add('yearly', data, { repeat });
+}
+
 /** Sends adds one by one. After each, it waits until the worker has taken or finished whatever it can. */
 function program(handler, times, add) {
   return async name => {
@@ -37,7 +42,13 @@ const PROGRAMS = {
   'bug-failed-id': program(fail, 3, queue => queue.add('sync', {}, { jobId: 'sync-ada' })),
   'bug-missing-value': program(succeed, 1, queue => queue.add('task', {}, key(`v${{}.version}`))),
   'bug-lost-edit': program(never, 2, (queue, edit) => queue.add('index', { edit }, key('doc-7'))),
+  'bug-id-omits-filter': program(never, 2, (queue, requestId) => queue.add('sum', { requestId: `R-${requestId}` }, { jobId: 'user-1', delay: HOUR })),
+  'bug-edited-schedule': program(never, 3, schedule),
+  'bug-timestamp-as-delay': program(never, 1, queue => queue.add('remind', {}, { delay: Date.now() / 4 })),
+  'bug-key-without-id': program(succeed, 1, queue => queue.add('sync', {}, isBull ? key(undefined, { ttl: HOUR }) : { de: { ttl: HOUR } })),
+  'bug-all-fail': program(fail, 6, (queue, order) => queue.add('ship', { order }, { removeOnComplete: true })),
 
+  'ok-schedule-per-report': program(never, 3, (queue, report) => schedule(queue, report, { report })),
   'ok-webhook': program(succeed, 3, queue => queue.add('hook', { event: 'a' }, { jobId: 'evt_a', removeOnComplete: 500 })),
   'ok-daily-report': program(succeed, 6, queue => queue.add('report', {}, { jobId: `report-${new Date().toISOString().slice(0, 10)}` })),
   'ok-burst-while-running': program(never, 6, queue => queue.add('sync', { user: 1 }, { jobId: 'sync-1' })),
@@ -53,10 +64,10 @@ const PROGRAMS = {
   'ok-hourly-windows': program(never, 5, (queue, hour) => queue.add('sum', { timestamp: (Math.floor(Date.now() / HOUR) - hour) * HOUR })),
   'ok-request-is-the-work': program(never, 5, queue => queue.add('approve', { requestId: randomUUID() })),
   'ok-throttle': program(succeed, 5, (queue, load) => queue.add('ping', { load }, key('host-1', { ttl: HOUR }))),
-  'ok-retried-request': program(never, 3, queue => queue.add('charge', { order: 1, requestId: randomUUID() }, key('order-1'))),
+  'ok-retried-request': program(never, 3, queue => queue.add('charge', { order: 1, traceId: randomUUID() }, key('order-1'))),
   'ok-words-in-ids': program(succeed, 4, (queue, at) => queue.add('tag', { at }, { jobId: ['annulled-1', 'nullable', 'Nonet', 'undefinedness'][at] })),
   'ok-fixed-due-time': program(never, 3, queue => queue.add('post', {}, { jobId: 'post-1', delay: DUE - Date.now() })),
-  'ok-repeatable': program(never, 2, queue => queue.add('yearly', {}, { repeat: { [isBull ? 'cron' : 'pattern']: '0 3 1 7 *' } })),
+  'ok-repeatable': program(never, 2, queue => schedule(queue, 3)),
   // A framework's event bus passes its own options to its worker.
   'ok-framework': program(succeed, 6, (queue, id) => queue.add('price.created', { id }, { internal: true, traceparent: '00-ab', removeOnComplete: true })),
   ...(!isBull && {
@@ -68,5 +79,7 @@ const PROGRAMS = {
 };
 const DUE = Date.now() + HOUR;
 
-Promise.all(Object.entries(PROGRAMS).map(([name, run]) => run(name))).then(() => console.log('ready'));
+// A computed delay is off by the time that its add waits for the other programs, so that one runs alone.
+const { 'ok-fixed-due-time': timed, ...others } = PROGRAMS;
+Promise.all(Object.entries(others).map(([name, run]) => run(name))).then(() => timed('ok-fixed-due-time')).then(() => console.log('ready'));
 process.stdin.resume().on('end', () => process.exit());

@@ -1,9 +1,10 @@
 """The options and exit codes of `check`."""
 import json
 import shlex
+from types import SimpleNamespace
 
 from actions.places import HOUR, on
-from attach.servers import onceoverd, rows
+from attach.servers import Program, onceoverd, rows
 from kit.assertions import contains, same, until
 
 
@@ -76,3 +77,11 @@ def test_bunqueue_queues(broker):
         same([row["warn"] for row in broker.rpc({"type": "adds", "filter": "queue:docs", "limit": 9})["rows"]], [True, False, False])
         assert broker.rpc({"type": "muteQueue", "queue": "docs", "kind": "lost_change", "muted": True})["ok"]
         same([alert["kind"] for alert in broker.rpc({"type": "alerts"})["active"] if alert["muted"]], ["lost_change"])
+
+
+def test_a_worker_that_disconnects_during_a_run(broker):
+    address = f"127.0.0.1:{broker.port}"
+    with Program(SimpleNamespace(url=f"redis://{address}")) as program:
+        program.ask("send", "bullmq6", "bull", "mail")
+        program.ask("take", "bullmq6", "bull", "mail")
+    same([row["code"] for row in until("the worker is gone", lambda: check(address)[1])], ["worker-disconnected"])

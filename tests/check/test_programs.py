@@ -16,9 +16,14 @@ EVERYWHERE = {
     ("bug-trace-id", "queued-copies", "warning", 3),
     ("bug-retrying-copies", "queued-copies", "warning", 3),
     ("bug-missing-value", "missing-value", "error", 1),
+    ("bug-edited-schedule", "duplicate-schedule", "warning", 3),
+    ("bug-timestamp-as-delay", "far-future", "warning", 1),
+    ("bug-all-fail", "failure-rate", "warning", 6),
 }
 WITH_HISTORY = {("bug-completed-id", "completed-id", "error", 1), ("bug-failed-id", "stuck-job-id", "error", 1)}
-WITH_ADD_LOG = {("bug-lost-edit", "lost-change", "warning", 1), ("bug-retrying-copies", "unknown-option", "warning", 3)}
+WITH_ADD_LOG = {("bug-lost-edit", "lost-change", "warning", 1), ("bug-retrying-copies", "unknown-option", "warning", 3),
+                ("bug-id-omits-filter", "lost-change", "warning", 1), ("bug-key-without-id", "unused-option", "warning", 1)}
+WITHOUT_HISTORY = {("bug-failed-id", "unverified-job-id", "warning", 1)}
 
 
 @contextlib.contextmanager
@@ -32,15 +37,14 @@ def programs(place):
 def alerts(place):
     if place.at:
         place.ask("look")
-    codes = {"stuck_job_ids": "stuck-job-id"}
-    return {(alert["queue"].split("@")[0], codes.get(alert["kind"], alert["kind"].replace("_", "-")), alert["severity"].replace("warn", "warning"))
+    return {(alert["queue"].split("@")[0], alert["code"], alert["severity"].replace("warn", "warning"))
             for alert in place.ask("alerts")["active"]}
 
 
 @on("local bullmq5", "local bullmq6", "local bull4", "redis bullmq5", "redis bullmq6", "redis bull4")
 def test_findings(place):
     address = f"127.0.0.1:{place.broker.port}" if place.is_local else place.server.url
-    expected = EVERYWHERE | (WITH_HISTORY if place.is_local or not place.is_bull else set()) | (WITH_ADD_LOG if place.is_local else set())
+    expected = EVERYWHERE | (WITH_HISTORY if place.is_local or not place.is_bull else WITHOUT_HISTORY) | (WITH_ADD_LOG if place.is_local else set())
     with programs(place):
         code, output, said = onceoverd("check", address, "--json")
         rows = [json.loads(line) for line in output.splitlines()]
@@ -49,11 +53,14 @@ def test_findings(place):
         [missing] = [row for row in rows if row["code"] == "missing-value"]
         same(len(onceoverd(*shlex.split(missing["command"])[1:], "--json")[1].splitlines()), 1)
         if place.is_bull and not place.is_local:
-            contains(said, "`sync-ada` may be stuck", "IDs of completed jobs were not checked")
+            contains(said, "IDs of completed jobs were not checked")
+        outage = onceoverd("check", address, "--queue", "bug-all-fail", "--max-wait", "1ms")[1]
+        contains(outage, "error: no-completions", "6 runs failed with", "service unavailable")
         with Mcp("mcp", address) as mcp:
-            contains(mcp.call("check")[1], *(row["problem"] for row in rows))
+            contains(mcp.call("check")[1], *(row["fix"] for row in rows))
         until("the Alerts panel has the same list", lambda: alerts(place) == {row[:3] for row in expected})
         if place.is_local:
+            contains(output, "differed in `requestId`")
             adds = place.ask("adds", filter="queue:ok-*", limit=200)["rows"]
             warned = {(row["queue"].split("@")[0], fact["label"]) for row in adds for fact in row["facts"] if fact["warn"]}
             same((len(adds) > 60, warned), (True, {("ok-throttle", "payload discarded")}))

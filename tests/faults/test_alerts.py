@@ -59,7 +59,7 @@ def stop_for_long(clock, broker):
 def test_outage(clock, broker):
     """an outage starts before its grace period ends, and the read-only link sees it but cannot mute it"""
     alert, seen_at = raise_alert(clock, broker)
-    same((alert["title"], alert["text"]), ('No workers on queue "reports"', "3 jobs are waiting. Start a worker for this queue."))
+    same((alert["title"], alert["code"]), ('No workers on queue "reports"', "no-workers"))
     assert alert["startedAt"] <= seen_at, alert
     same(through_read_only_link(broker, {"type": "overview"})["alerts"], {"count": 1, "severity": "error"})
     same(through_read_only_link(broker, {"type": "muteQueue", "queue": "reports", "muted": True})["code"], "readOnly")

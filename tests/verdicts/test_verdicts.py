@@ -12,7 +12,7 @@ from redis_server import node
 FIRST, _, LAST = os.environ.get("VERDICT_SEEDS", "1-50").partition("-")
 SEEDS, SEEDS_PER_TEST = range(int(FIRST), int(LAST or FIRST) + 1), 50
 UNJUDGED_MAX = 0.15
-# tests/check has the codes that no worker's behavior can cause.
+# The first seeds must show each of these in a queue whose work is stuck.
 CODES = {"no-workers", "not-moving", "no-completions", "stalling", "long-running", "overtaken", "stopped-schedule", "long-pause",
          "stuck-key", "stuck-job-id", "blocked-flow", "starved-key", "postponed-job"}
 

@@ -98,7 +98,7 @@ def test_notification(display, data):
             token = wire.call("PULL", queue="search", owner="worker")["token"]
             same(wire.call("FAIL", id=job, token=token, error="timeout")["ok"], True)
         until("the call's last argument has come", lambda: "int32 -1" in log.read_text())
-    contains(log.read_text(), 'string "Onceover"', 'string "5 jobs in queue search failed permanently')
+    contains(log.read_text(), 'string "Onceover"', 'string "Queue search: 5 jobs failed permanently')
 
 
 def test_keychain(display, data):
