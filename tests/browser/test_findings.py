@@ -16,7 +16,11 @@ def test_queued_copies_lead_to_their_jobs(browser, broker):
         at = page.get_by_test_id
         at("connect.address").fill(redis.url)
         at("connect.look").click()
-        expect(at("alerts.active").first).to_contain_text("doc-undefined")
+        expect(page.locator('[data-kind="missing_value"]')).to_contain_text("doc-undefined")
+        page.keyboard.press("/")
+        expect(page.locator("[data-filter]")).to_be_focused()
+        expect(at("alerts.panel")).to_have_count(0)
+        at("header.alerts").click()
         page.locator('[data-kind="queued_copies"]').get_by_test_id("alerts.fix").click()
         expect(at("jobs.row")).to_have_count(3)
         expect(at("jobs.bulk.dialog")).to_have_count(0)
