@@ -86,8 +86,8 @@ def assert_ui_agrees(ask, wait, expected):
         return queue.removesuffix("@bullmq")
 
     def alerts():
-        # The cases fill their queues with equal jobs.
-        return {(name(alert["queue"]), alert["kind"]) for alert in ask("alerts")["active"] if alert["kind"] != "queued_copies"}
+        # The cases fill their queues with equal jobs, and the doubtful IDs are compared below.
+        return {(name(alert["queue"]), alert["kind"]) for alert in ask("alerts")["active"] if alert["kind"] not in ("queued_copies", "unverified_job_id")}
 
     raised = {(queue, case.alert) for queue, case in expected.items() if case.alert}
     wait(f"{raised} are raised", lambda: alerts() >= raised)

@@ -76,16 +76,15 @@ def test_crash(clock, broker):
 
 
 def test_long_stop(clock, broker):
-    """after a long stop, the alert ends when it was last seen and the charts have a gap"""
+    """after a long stop, jobs that still wait are the same alert, and the charts have a gap"""
     alert, _ = raise_alert(clock, broker)
+    stopped_at = broker.now()
     stop_for_long(clock, broker)
-    [past] = alerts(broker)["resolved"]
-    same((past["startedAt"], past["end"], past["peak"]), (alert["startedAt"], "lastSeen", "peak backlog: 3 jobs"))
+    same(alerts(broker)["resolved"], [])
     view = history(broker)
-    same(view["alerts"], [past])
-    stopped = [point for point in view["points"] if past["endedAt"] < point["at"] < past["endedAt"] + (STOP_S - 120) * 1000]
+    same([(band["startedAt"], band["end"], band["peak"]) for band in view["alerts"]], [(alert["startedAt"], "active", "peak backlog: 3 jobs")])
+    stopped = [point for point in view["points"] if 120_000 < point["at"] - stopped_at < (STOP_S - 120) * 1000]
     same({(point["gap"], point["depth"]) for point in stopped}, {(True, None)})
-    same([point["depth"] for point in view["points"] if 0 <= past["endedAt"] - point["at"] < view["stepMs"]], [3])
 
 
 def test_reset(clock, broker):

@@ -5,7 +5,7 @@ use crate::{Client, ServerKind, parse, single_page};
 use onceover_backend::{Error, JobState, Limits, Pages, Queue, QueueName, RateLimit, RateWindow, Schedule};
 use onceover_wire::frame::FRAME_PAYLOAD_BYTES_MAX;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A schedule list above this size is cached, since the protocol can only return all schedules with their data.
 const LARGE_SCHEDULES_BYTES: usize = 1024 * 1024;
@@ -111,6 +111,15 @@ impl Client {
     async fn read_schedules(self, queue: Option<String>) -> Result<Vec<Schedule>, Error> {
         let mut schedules = self.all_schedules().await?;
         schedules.retain(|schedule| queue.as_ref().is_none_or(|queue| *queue == schedule.queue.name));
+        // The list has no payloads, and they matter only if two schedules add jobs with the same name.
+        let names = schedules.iter().map(|schedule| (&schedule.queue, &schedule.name)).collect::<BTreeSet<_>>().len();
+        if names < schedules.len()
+            && let Some(summary) = self.redis_summary(true).await?
+        {
+            for schedule in &mut schedules {
+                schedule.data_hash = summary.schedule_hashes[&schedule.id].as_str().and_then(|hash| hash.parse().ok());
+            }
+        }
         Ok(schedules)
     }
 

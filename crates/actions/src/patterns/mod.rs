@@ -7,6 +7,7 @@ mod edits;
 pub mod ids;
 mod judge;
 mod keys;
+mod parents;
 mod queue;
 mod repeats;
 mod runs;
@@ -54,6 +55,7 @@ pub struct Found {
     findings: Vec<Finding>,
     history: RunHistory,
     streaks: Vec<Streak>,
+    parents: Option<parents::WaitingParents>,
     /// The times of the adds, of those that were dropped, and of the newest job.
     adds: Span,
     drops: Span,
@@ -137,6 +139,8 @@ impl Patterns {
             found.findings.extend(self.edits.finish(self.lacks_adds));
             found.findings.extend(far_jobs);
             found.streaks = self.streaks.finish(backend, &name).await?;
+            found.parents =
+                parents::read(backend, queue, found.history.completed_at.max(queue.timing.completed_at)).await?;
             Ok(found)
         })
     }

@@ -131,7 +131,7 @@ pub fn no_completions(facts: &Facts<'_>, status: QueueStatus, judgment: &mut Jud
             );
             judgment.doubt(Code::NoCompletions, Weight::Partial, text);
         }
-        judgment.findings.extend(held_by_limit(facts, status, completed_at));
+        judgment.findings.extend(held_by_limit(facts, status, completed_at).or_else(|| super::parents::judge(facts)));
         return;
     };
     // The next attempt of a job that has failed once or twice is not yet due.

@@ -143,8 +143,7 @@ fn postponed(streak: &Streak, facts: &Facts<'_>) -> Option<Finding> {
         elapsed(streak.first_at, facts.now),
         code(&streak.name)
     );
-    let fix =
-        "Each add restarts the delay. Run the job now, and shorten its delay, or set a `ttl` that adds do not extend.";
+    let fix = "Each add restarts the delay. Run the job now, and make the delay shorter than the pauses between adds.";
     Some(Finding { is_error: is_overdue, may_be_intended: true, ..Finding::warning(Code::PostponedJob, problem, fix) })
 }
 

@@ -101,11 +101,23 @@ pub(crate) fn summary(core: &CoreView<'_>, with_job_ids: bool) -> Value {
     let job_ids = with_job_ids.then(|| duplicated_job_ids(core)).into_iter().flatten();
     let job_ids =
         limited(&mut job_ids.map(|((queue, id), (count, at))| (queue.len() + id.len(), json!([queue, id, count, at]))));
+    let mut schedule_hashes = serde_json::Map::new();
+    let mut bytes = 0;
+    for schedule in core.engine.schedules() {
+        bytes += ROW_BYTES + schedule.rule.name.len() + schedule.data.as_ref().map_or(0, |data| data.len());
+        if !with_job_ids || bytes > LIST_BYTES_MAX {
+            break;
+        }
+        schedule_hashes.insert(
+            schedule.rule.name.to_string(),
+            onceover_backend::hash_of(&schedule.data.as_deref()).to_string().into(),
+        );
+    }
     let RedisQueues { is_port_shared, extra_port, .. } = core.redis_queues;
     let has_data = !queues.is_empty() || core.storage.has_keyspace().unwrap_or(true);
     json!({
         "queues": queues, "jobIds": job_ids, "hasData": has_data, "shared": is_port_shared.get(), "port": extra_port.get(),
-        "error": error,
+        "scheduleHashes": schedule_hashes, "error": error,
     })
 }
 

@@ -12,6 +12,8 @@ pub struct RedisSummary {
     pub queues: Vec<String>,
     /// The job IDs that have duplicates in the add log, without details of their jobs.
     pub job_ids: Vec<Key>,
+    /// The hash of each bunqueue schedule's payload, by its name. Read together with `job_ids`.
+    pub schedule_hashes: Value,
     /// Whether the broker's own port serves Redis clients.
     pub is_port_shared: bool,
     /// Whether Redis clients have stored anything.
@@ -51,6 +53,7 @@ impl Client {
         Ok(Some(RedisSummary {
             queues: parse::rows(&summary["queues"], parse::string)?,
             job_ids: parse::rows(&summary["jobIds"], parse_job_id)?,
+            schedule_hashes: summary["scheduleHashes"].clone(),
             is_port_shared: summary["shared"] == true,
             has_data: summary["hasData"] == true,
             extra_port: summary["port"].as_u64(),

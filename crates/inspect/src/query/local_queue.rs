@@ -57,6 +57,7 @@ fn describe(core: &CoreView<'_>, view: &QueueView) -> Queue {
             (JobState::Prioritized, counts.prioritized),
             (JobState::Active, counts.active),
             (JobState::Delayed, counts.delayed),
+            (JobState::WaitingChildren, counts.waiting_children),
             (JobState::Failed, counts.failed),
         ]
         .into(),
