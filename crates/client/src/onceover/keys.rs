@@ -6,6 +6,7 @@ use onceover_backend::scripted::is_uuid;
 use onceover_backend::{
     Blocker, Dedup, Duplicates, Error, JobState, Key, KeyKind, Omission, Owner, Page, Pages, async_trait,
 };
+use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, HashMap};
 
@@ -170,56 +171,71 @@ pub async fn refresh(client: &Client, keys: &[Key]) -> Result<Vec<Option<Key>>, 
     Ok(fresh)
 }
 
+/// A row of `ListDeduplicationKeys`. Older brokers lack some of the optional fields.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct KeyRecord<'a> {
+    queue: &'a str,
+    key: &'a str,
+    job_id: &'a str,
+    state: JobState,
+    strategy: Option<&'a str>,
+    ttl: Option<f64>,
+    remaining_ms: Option<f64>,
+    registered_at: f64,
+    expires_at: Option<f64>,
+    renewed_at: Option<f64>,
+    finished_at: Option<f64>,
+    hits: Option<u64>,
+    extended: Option<u64>,
+    has_deferred_add: Option<bool>,
+    blocked_by: Option<BlockerRecord>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct BlockerRecord {
+    queue: String,
+    job_id: String,
+    state: JobState,
+    depth: u32,
+}
+
 fn parse_key(row: &Value, now: i64) -> Option<Key> {
-    let blocked_by = match &row["blockedBy"] {
-        Value::Null => None,
-        blocker => Some(parse_blocker(blocker)?),
-    };
-    let strategy = row["strategy"].as_str();
+    let record = KeyRecord::deserialize(row).ok()?;
+    let strategy = record.strategy;
     let dedup = Dedup {
-        ttl_ms: row["ttl"].as_u64(),
-        extend: strategy.map_or(!row["extended"].is_null(), |strategy| strategy == "extend"),
+        ttl_ms: record.ttl.map(|ttl| ttl as u64),
+        extend: strategy.map_or(record.extended.is_some(), |strategy| strategy == "extend"),
         replace: strategy == Some("replace"),
         keep_last: strategy == Some("keepLast"),
         reschedule: false,
         is_inferred: strategy.is_none(),
     };
-    let id = row["jobId"].as_str()?;
-    let state = parse_state(&row["state"])?;
+    let blocked_by = record.blocked_by.map(|job| Blocker {
+        queue: parse::queue(&job.queue),
+        id: job.job_id,
+        state: job.state,
+        depth: job.depth,
+    });
     let owner = Owner {
         // Only the job's record shows whether a UUID is a custom ID.
-        holds_job_id: state.is_unfinished() && !is_uuid(id),
-        version: row["registeredAt"].to_string(),
-        added_at: parse::timestamp(&row["registeredAt"]),
-        finished_at: parse::timestamp(&row["finishedAt"]),
+        holds_job_id: record.state.is_unfinished() && !is_uuid(record.job_id),
+        version: record.registered_at.to_string(),
+        added_at: Some(record.registered_at as i64),
+        finished_at: record.finished_at.map(|at| at as i64),
         dedup: Some(dedup),
         blocked_by: blocked_by.map(Box::new),
-        ..Owner::new(id, state)
+        ..Owner::new(record.job_id, record.state)
     };
-    let ttl_ms = row["remainingMs"].as_i64().map(|remaining| remaining.max(0) as u64);
+    let ttl_ms = record.remaining_ms.map(|remaining| remaining as u64);
     // `now` may come from a later request, but the remaining time counts from the listing.
-    let listed_at = parse::timestamp(&row["expiresAt"]).zip(ttl_ms).map(|(end, ttl)| end.saturating_sub_unsigned(ttl));
+    let listed_at = record.expires_at.zip(ttl_ms).map(|(end, ttl)| (end as i64).saturating_sub_unsigned(ttl));
     Some(Key {
         ttl_ms,
-        has_deferred_add: row["hasDeferredAdd"] == true,
-        renewed_at: parse::timestamp(&row["renewedAt"]),
-        duplicates: row["hits"]
-            .as_u64()
-            .map(|hits| Duplicates::of_counters(hits, row["extended"].as_u64().unwrap_or(0))),
-        ..Key::new(parse::queue(row["queue"].as_str()?), row["key"].as_str()?, Some(owner), listed_at.unwrap_or(now))
+        has_deferred_add: record.has_deferred_add == Some(true),
+        renewed_at: record.renewed_at.map(|at| at as i64),
+        duplicates: record.hits.map(|hits| Duplicates::of_counters(hits, record.extended.unwrap_or(0))),
+        ..Key::new(parse::queue(record.queue), record.key, Some(owner), listed_at.unwrap_or(now))
     })
-}
-
-fn parse_blocker(blocker: &Value) -> Option<Blocker> {
-    Some(Blocker {
-        queue: parse::queue(blocker["queue"].as_str()?),
-        id: parse::string(&blocker["jobId"])?,
-        state: parse_state(&blocker["state"])?,
-        depth: u32::try_from(blocker["depth"].as_u64()?).ok()?,
-    })
-}
-
-fn parse_state(state: &Value) -> Option<JobState> {
-    let state = state.as_str()?;
-    if state == JobState::Gone.as_str() { Some(JobState::Gone) } else { JobState::parse(state) }
 }
