@@ -44,14 +44,13 @@ def test_the_events_say_how_each_job_with_an_id_ended(broker, redis, mail, permi
     ]
 
 
-@pytest.mark.parametrize(("options", "fails"), [({"jobId": "a"}, True), ({"jobId": "a"}, False), ({"deduplication": {"id": "a"}}, False)])
-def test_the_count_of_blocked_adds_survives_trimming(broker, redis, mail, options, fails):
-    mail("many", count=8, options=[options])
-    if fails:
-        mail("fail", id=mail("take"))
+@pytest.mark.parametrize("options", [{"jobId": "a"}, {"deduplication": {"id": "a", "ttl": 3_600_000}}])
+def test_the_count_of_blocked_adds_survives_trimming(broker, redis, mail, options):
+    mail("send", options=options)
+    mail("fail", id=mail("take"))
+    mail("many", count=7, options=[options])
     ask = opened(broker, redis, "mail")
-    if fails or "deduplication" in options:
-        until("the row is listed", lambda: ask("keys", limit=9)["rows"])
+    until("the row is listed", lambda: ask("keys", limit=9)["rows"])
 
     def explanation():
         return ask("why", queue="mail", key="a")["answers"][0]["explanation"]
@@ -101,6 +100,8 @@ def test_stuck_bunqueue_ids_are_paged_among_the_keys(broker):
             waiting = wire.call("PUSH", queue="reports", data={}, uniqueKey=f"key-{number}")["id"]
         assert broker.rpc({"type": "keys", "limit": 9})["counts"]["stuck"] == 0
         wire.call("FAIL", id=child, token=wire.call("PULL", queue="parts", owner="worker")["token"], error="no stock")
+        wire.call("PUSH", queue="reports", data={}, jobId="id-1")
+    assert [row["collapsed"] for row in broker.rpc({"type": "keys", "chip": "stuck", "limit": 9})["rows"]] == [1, 0, 0]
     assert "No worker" in broker.rpc({"type": "job", "id": waiting})["note"]
     for sort in ("attention", "timeLeft", "key"):
         listed = []

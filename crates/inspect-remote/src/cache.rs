@@ -144,8 +144,6 @@ pub struct Cache {
     freed: VecDeque<FreedKey>,
     /// Released keys in their state before the release, newest last.
     released: VecDeque<Key>,
-    /// Job IDs that the list lacks, as the UI's search last read them, newest first.
-    pub asked_ids: VecDeque<Key>,
     /// Oldest first.
     pub own_changes: VecDeque<(KeyName, OwnChange)>,
     pub log: Log,

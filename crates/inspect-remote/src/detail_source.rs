@@ -10,12 +10,10 @@ use onceover_actions::ui::details::job::OpenedJob;
 use onceover_actions::ui::details::key::OpenedKey;
 use onceover_actions::why::recent::is_relevant;
 use onceover_actions::why::server::Known;
-use onceover_backend::{Add, Backend, Duplicates, JobState, Key, KeyKind, Owner, QueueName, async_trait};
+use onceover_backend::{Add, Backend, Duplicates, JobState, Key, KeyKind, Owner, QueueName, Verdict, async_trait};
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_explain::api::view::ApiError;
 use onceover_explain::query::limits::WHY_KNOWN_ADDS_MAX;
-
-const ASKED_IDS_MAX: usize = 100;
 
 #[async_trait]
 impl DetailSource for Connection {
@@ -57,14 +55,10 @@ impl DetailSource for Connection {
         if row.duplicates.is_none_or(|adds| adds.count == 0) {
             return;
         }
-        let name = key_name(row);
         let mut cache = self.cache();
-        if cache.keys.get(&name).is_some_and(|held| row.is_unchanged_since(&held.key())) {
+        let held = cache.keys.get(&key_name(row));
+        if held.map_or(row.verdict() == Verdict::Retained, |held| row.is_unchanged_since(&held.key())) {
             cache.insert_key(row.clone());
-        } else if row.kind == KeyKind::JobId {
-            cache.asked_ids.retain(|other| key_name(other) != name);
-            cache.asked_ids.push_front(row.clone());
-            cache.asked_ids.truncate(ASKED_IDS_MAX);
         }
     }
 }
@@ -74,7 +68,7 @@ impl Connection {
     #[must_use]
     pub fn cached_rows(&self, text: &str) -> Vec<Key> {
         let cache = self.cache();
-        let mut rows: Vec<Key> = cache.asked_ids.iter().filter(|id| id.key == text).cloned().collect();
+        let mut rows: Vec<Key> = Vec::new();
         for queue in cache.queues.keys() {
             let held = [KeyKind::Key, KeyKind::JobId].map(|kind| cache.keys.find(queue, text, kind));
             rows.extend(held.into_iter().flatten().map(|held| held.key().into_owned()));

@@ -11,8 +11,8 @@ export function stateWord(row: JobRow): (typeof STATES)['active'] {
   const word = STATES[row.state];
   if (row.removed && row.state === 'gone') return { ...STATES.waiting, icon: 'trash', text: 'Removed' };
   if (row.removed) return { ...word, text: `${capitalized(word.text)}, removed` };
-  if (row.isAbandoned) return { ...word, icon: 'warn', color: 'warn', text: 'Worker lost' };
   if (disconnectedAt(row) !== null) return { ...word, icon: 'warn', color: 'warn', text: 'Worker disconnected' };
+  if (row.isAbandoned) return { ...word, icon: 'warn', color: 'warn', text: 'Worker lost' };
   return { ...word, text: capitalized(word.text) };
 }
 
@@ -62,7 +62,7 @@ function describeState(row: JobRow): string {
       return `The job completed${ago(finishedAt)}${runTime}.`;
     }
     case 'active': {
-      if (row.isAbandoned)
+      if (row.isAbandoned && !row.disconnectedAt)
         return `The job started${ago(startedAt)}, and its lock has expired. It stays active until a running worker detects the stall.`;
       const name = workerName(row.holder?.name ?? '');
       const worker = name ? `Worker ${visible(name)}` : 'A worker';

@@ -1,4 +1,4 @@
-<!-- @component The fixes for a key or job ID that blocks adds. The risk of the first is stated, unless it is safe. -->
+<!-- @component The fixes for a key or job ID that blocks adds. The risk of the first is stated, if it has one. -->
 <script lang="ts">
   import type { Snippet } from 'svelte';
   import type { Diagnosis } from '../bindings/Diagnosis';
@@ -62,7 +62,7 @@
   </div>
   {#each fixes as fix, at (fix.action)}
     {@const refusal = refusalOf(fix)}
-    {#if refusal || (at === 0 && (!fix.safe || !live.canAct))}
+    {#if refusal || (at === 0 && ((!fix.safe && fix.action !== 'retry-child') || !live.canAct))}
       <p class="t2">
         <b>{actionOf(fix).label.replace('…', '')}:</b>
         {#if refusal}<span class="warn"><Sentence text={refusal} /></span>{:else}<Sentence text={fix.effect} />{/if}

@@ -12,11 +12,14 @@
     links?: [string, string][];
     /** Shows every sentence, because the later ones qualify the first. */
     isWhole?: boolean;
+    /** Shows only the first sentence if two have more words than this. */
+    wordsMax?: number;
   }
-  let { parts, fold, links = [], isWhole = false }: Props = $props();
+  let { parts, fold, links = [], isWhole = false, wordsMax = Infinity }: Props = $props();
 
-  const SHOWN = 2;
   const split = $derived(Object.entries(parts).map(([id, text]) => ({ id, sentences: sentencesOf(text ?? '') })));
+  const firstTwo = $derived(split.flatMap((part) => part.sentences).slice(0, 2));
+  const shown = $derived(firstTwo.join(' ').split(' ').length > wordsMax ? 1 : 2);
   const countBefore = (end: number) => split.slice(0, end).reduce((sum, part) => sum + part.sentences.length, 0);
   const isOpen = $derived(isWhole || isUnfolded(fold));
 </script>
@@ -26,12 +29,12 @@
     {#if sentences.length > 0}
       <span data-testid={id}>
         {#each sentences as text, at (at)}
-          <span hidden={!isOpen && countBefore(index) + at >= SHOWN}><Sentence text="{text} " {links} /></span>
+          <span hidden={!isOpen && countBefore(index) + at >= shown}><Sentence text="{text} " {links} /></span>
         {/each}
       </span>
     {/if}
   {/each}
-  {#if !isWhole && countBefore(split.length) > SHOWN}
+  {#if !isWhole && countBefore(split.length) > shown}
     <button
       class="link"
       type="button"

@@ -17,6 +17,8 @@
   }
   let { screen, changes, history }: Props = $props();
 
+  /** The text below a line of code only has to introduce it. */
+  const CAPTION_WORDS_MAX = 16;
   const fold = $derived(`${screen}.otherOptions`);
   const isOpen = $derived(isUnfolded(fold));
 
@@ -61,7 +63,11 @@
             <CopyButton text={change.code} what="the change" />
           </div>
         {/if}
-        <Brief parts={{ [`${screen}.advice`]: change.text }} fold="{screen}.moreAdvice" />
+        <Brief
+          parts={{ [`${screen}.advice`]: change.text }}
+          fold="{screen}.moreAdvice"
+          wordsMax={change.code ? CAPTION_WORDS_MAX : Infinity}
+        />
       </div>
     {/each}
   </section>

@@ -159,6 +159,8 @@ fn job_id_holder(key: &Key, owner: &Owner, stuck: fn(String) -> String) -> Strin
 pub fn unused_id_note(key: &Key) -> &'static str {
     if key.is_generated_id {
         "The ID was generated, so adds do not normally repeat it."
+    } else if key.duplicates.is_some_and(|adds| adds.count > 0) {
+        "The ID has not blocked an add since the job failed."
     } else {
         "The ID has not blocked an add yet."
     }

@@ -56,7 +56,7 @@ pub fn from_core(core: &CoreView<'_>, health: Option<&Health>, redis: &[ClientRe
         counts: NavCounts {
             adds: core.add_log.newest_seq(),
             logged: core.add_log.len() as u64,
-            keys: core.engine.keys_len() as u64,
+            keys: (core.engine.keys_len() + health.map_or(0, |health| health.stuck_ids.len())) as u64,
             jobs: total_count(core.engine.counts(None)),
             schedules: core.engine.schedules().count() as u64,
             queues: core.engine.queues().len() as u64,

@@ -14,6 +14,8 @@ use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Millis;
 
 pub const NOT_BLOCKED: &str = "Not blocked";
+pub const HAS_ID: &str = ", and has its ID for as long as it exists";
+pub const ID_IN_USE: &str = " The ID is in use until the job finishes.";
 
 pub fn title(key: &Key) -> &'static str {
     let Some(owner) = &key.owner else { return NOT_BLOCKED };
@@ -195,14 +197,14 @@ fn job_id_cause(key: &Key, owner: &Owner, context: Context<'_>) -> String {
         (JobState::Failed, _) => format!("{status} and is still stored. {ignores}"),
         (state, _) if !state.is_unfinished() => format!("{status}. {ignores}"),
         (_, System::BullMq | System::Bull) if owner.blocked_by.is_some() => {
-            format!("{status}, and has its ID for as long as it exists.")
+            format!("{status}{HAS_ID}.")
         }
         (_, System::BullMq | System::Bull) => format!("{status}. The ID is in use for as long as the job exists."),
         _ if key.queue != *context.queue => format!(
             "{status} in queue {}. Job IDs are shared by all queues, and this one is in use until the job finishes.",
             code(&key.queue.short())
         ),
-        _ => format!("{status}. The ID is in use until the job finishes."),
+        _ => format!("{status}.{ID_IN_USE}"),
     }
 }
 

@@ -60,6 +60,8 @@ pub fn shorten(diagnosis: &mut Diagnosis, key: &Key, names: Option<[&str; 2]>) {
     if let Some(count) = cause::duplicates(key) {
         diagnosis.explanation = diagnosis.explanation.replace(&format!(" {count}"), "");
     }
+    // The blocked child matters more than how long an ID lasts.
+    diagnosis.explanation = diagnosis.explanation.replace(cause::HAS_ID, "").replace(cause::ID_IN_USE, "");
     let ids = key.owner.as_ref().and_then(|owner| Some([&owner.id, &owner.blocked_by.as_ref()?.id]));
     let names = names.filter(|[owner, child]| owner != child && !owner.is_empty() && !child.is_empty());
     let Some((ids, names)) = ids.filter(|[owner, child]| owner != child).zip(names) else { return };
