@@ -309,7 +309,7 @@ impl Cache {
     }
 
     pub fn keys_per_queue(&self) -> BTreeMap<&QueueName, u64> {
-        self.keys.queues().iter().map(|(name, queue)| (name, queue.row_count())).collect()
+        self.keys.queues().iter().map(|(name, queue)| (name, queue.key_count())).collect()
     }
 
     /// Returns the stuck keys and job IDs, by name.

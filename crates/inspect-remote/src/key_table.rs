@@ -96,8 +96,9 @@ impl KeyTable {
 }
 
 impl QueueKeys {
-    pub fn row_count(&self) -> u64 {
-        self.by_hash.len() as u64
+    /// Counts the rows that are not job IDs.
+    pub fn key_count(&self) -> u64 {
+        self.by_hash.len() as u64 - self.counts.job_ids
     }
 
     /// Returns the hashes and numbers of the rows whose hash is greater than `hash`, in ascending order.

@@ -1,6 +1,6 @@
 //! Selects the recent adds that had a key or job ID.
 
-use onceover_backend::{Add, Decision};
+use onceover_backend::{Add, Decision, Duplicates, Key, KeyKind};
 use onceover_engine::model::deduplication_rule::is_rule_key;
 use onceover_explain::api::view::RecentAdd;
 use onceover_explain::query::limits::{KEY_ADDS_MAX, REMOTE_ADD_BYTES_MAX, WHY_ADDS_SCAN_MAX};
@@ -63,6 +63,27 @@ impl RecentAdds {
     pub fn stop(&mut self) {
         self.note =
             Some(format!("Only the newest {} of this queue were searched.", plural(self.scanned as u64, "add")));
+    }
+
+    /// Gives a row the number of adds that its owner has blocked, if the adds of an add log go back to the owner's own. The server's
+    /// counters and events miss some duplicates.
+    pub fn count_blocked(&self, row: &mut Key) {
+        let Some(owner) = &row.owner else { return };
+        let mut blocked = Duplicates { count: 0, is_minimum: self.note.is_some(), last_at: None };
+        for add in self.rows.iter().flatten().filter(|add| add.job.as_ref() == Some(&owner.id)) {
+            if add.is_created() {
+                // Some of a job ID's adds can be in other queues.
+                if row.duplicates.is_none_or(|known| known.count <= blocked.count) && blocked.count > 0 {
+                    row.duplicates = Some(blocked);
+                }
+                return;
+            }
+            let kind = if add.decision == Decision::ExistingJobId { KeyKind::JobId } else { KeyKind::Key };
+            if add.is_dropped() && kind == row.kind && (kind == KeyKind::JobId || add.key.as_ref() == Some(&row.key)) {
+                blocked.count += add.count;
+                blocked.last_at = blocked.last_at.or(Some(add.at));
+            }
+        }
     }
 
     pub fn summaries(&self) -> Option<Vec<RecentAdd>> {

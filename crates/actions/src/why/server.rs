@@ -44,6 +44,11 @@ async fn add_recent(backend: &dyn Backend, facts: &mut Facts, recent: RecentAdds
         let adds = recent.rows.as_deref().unwrap_or_default();
         facts.blocking_id = blocking_job_id(backend, &facts.queue.to_string(), &facts.text, adds).await;
     }
+    if crate::adds::has_add_log(backend) {
+        for row in facts.key.iter_mut().chain(&mut facts.job_id) {
+            recent.count_blocked(row);
+        }
+    }
     facts.recent = recent;
 }
 

@@ -56,6 +56,11 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
         let mut row = row(entry, core.add_log.explainer);
         if has_records {
             row["record"] = json!(entry.recorded_job());
+            if let Some((record, explainer)) = entry.decided().zip(core.add_log.explainer)
+                && row["record"].is_object()
+            {
+                row["record"]["options"] = json!(options(&record.add, explainer.command));
+            }
         }
         if let Some(command) = command
             && let Some(request) = core.logged_request(entry, command)
@@ -85,6 +90,15 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
 
 /// See [`Explainer::command`].
 type EncodeCommand = fn(&Add) -> Vec<u8>;
+
+/// Returns the options of a bunqueue add as JSON, with their protocol names.
+fn options(add: &Add, command: EncodeCommand) -> onceover_backend::Content {
+    let mut fields = onceover_wire::json::to_json_value(&command(add));
+    if let Some(fields) = fields.as_object_mut() {
+        fields.retain(|name, _| !["cmd", "queue", "name", "data"].contains(&name.as_str()));
+    }
+    fields.to_string().into()
+}
 
 impl CoreView<'_> {
     /// Returns the request of a valid bunqueue add.

@@ -63,7 +63,12 @@ fn first_wait(job: &Job) -> FirstWait {
 /// Returns the payload separately. The options, the result and the log are not loaded, because JSON cannot express them exactly.
 pub fn describe(core: &CoreView<'_>, job: &Job) -> (JobDetail, Option<Payload>) {
     let (mut row, mut data) = queued::describe(core, job);
-    if let Some(Blob::InMemory(as_sent)) = with_current_markers(job) {
+    // The payload of a finished job is not in memory.
+    if job.changed_links().is_some()
+        && let Some(stored) = data.clone()
+        && let Some(Blob::InMemory(as_sent)) =
+            with_current_markers(&Job { data: Blob::InMemory(stored), ..job.clone() })
+    {
         data = Some(as_sent);
     }
     row.links.depends_on = job.depends_on().iter().take(CHILDREN_MAX).map(ToString::to_string).collect();

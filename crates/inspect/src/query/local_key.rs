@@ -89,7 +89,7 @@ pub fn unchecked_ids_note(core: &CoreView<'_>, queue: &QueueView) -> Option<Stri
 }
 
 fn runs_at(core: &CoreView<'_>, job: &Job) -> Option<i64> {
-    (job.is_live() && !job.run_at.is_due(core.now)).then_some(job.run_at.0)
+    (job.state_name(core.now) == JobState::Delayed).then_some(job.run_at.0)
 }
 
 pub fn blocker(record: &BlockerRecord) -> Blocker {
