@@ -191,12 +191,6 @@ def jobs_actions(item, shown):
     return scene
 
 
-def jobs_family(stage):
-    stage.go("jobs?open=book")
-    stage.click("jobs.details")
-    stage.see("jobs.family.children")
-
-
 def jobs_editor(stage):
     stage.go(f"jobs?open={job(stage.broker, queue='billing', state='waiting')}")
     stage.click("jobs.edit")
@@ -393,7 +387,6 @@ SCENES = {
     "jobs-raw": job_drawer("jobs.rawData"),
     "jobs-editor": jobs_editor,
     "jobs-bulk": jobs_bulk,
-    "jobs-family": jobs_family,
     "jobs-flow": plain("jobs?open=page-1&tab=Flow", "jobs.flow.why"),
     "history": plain("history", "history.error"),
     "jobs-queue": plain(f"jobs?queue={LONG_QUEUE}", "jobs.queueStrip"),

@@ -15,7 +15,8 @@
   <SampleList rows={jobs} {total} rowKey={(job) => job.id} columns="100px 1fr 1fr 150px">
     {#snippet row(job)}
       <Ident text={job.id} id /> <span class="t2 cut"><QueueName id={job.queue} /></span>
-      <span class="cut">{visible(job.name)}</span> <WordMark word={STATES[job.state]} />
+      <span class="cut">{visible(job.name)}</span>
+      <WordMark word={STATES[job.state]} />
     {/snippet}
   </SampleList>
 {/if}

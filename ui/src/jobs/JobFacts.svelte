@@ -1,39 +1,18 @@
-<!-- @component The facts about a job: its worker, times, options, related jobs and key. -->
+<!-- @component The facts about a job: its worker, times, options and key. -->
 <script lang="ts">
   import type { JobDetail } from '../bindings/JobDetail';
-  import type { Relative } from '../bindings/Relative';
   import Ident from '../components/Ident.svelte';
   import Moment from '../components/Moment.svelte';
-  import Sentence from '../components/Sentence.svelte';
   import TimeLeft from '../components/TimeLeft.svelte';
-  import WordMark from '../components/WordMark.svelte';
   import { capitalized, plural, span, visible } from '../lib/format';
   import { here } from '../lib/places.svelte';
   import { go, joinKey } from '../lib/route.svelte';
-  import { STATES, strategyName } from '../lib/words';
+  import { strategyName } from '../lib/words';
   import LeaseLeft from './LeaseLeft.svelte';
 
   let { job }: { job: JobDetail } = $props();
   const row = $derived(job.row);
-  const family = $derived(job.family);
 </script>
-
-{#snippet jobs(label: string, of: Relative[], more = 0, name = label.toLowerCase())}
-  {#if of.length > 0}
-    <dt>{label}</dt>
-    <dd data-testid="jobs.family.{name}">
-      {#each of as { id, state } (id)}
-        <div class="line">
-          <button class="link" type="button" onclick={() => go('jobs', { open: id })}
-            ><Ident text={id} id max={20} /></button
-          >
-          <WordMark word={STATES[state]} />
-        </div>
-      {/each}
-      {#if more > 0}<span class="t3 num">and {more} more</span>{/if}
-    </dd>
-  {/if}
-{/snippet}
 
 {#if row.holder}
   {@const holder = row.holder}
@@ -59,18 +38,8 @@
         >{/if}
     </dd>
   </dl>
+  <hr />
 {/if}
-
-{#if family.note || family.parent || family.children.length > 0}
-  <h3>Related jobs</h3>
-  {#if family.note}<p class="t2 note" data-testid="jobs.family.note"><Sentence text={family.note} /></p>{/if}
-  <dl class="facts-list">
-    {@render jobs('Parent', family.parent ? [family.parent] : [])}
-    {@render jobs('Children', family.children, family.childrenTotal - family.children.length)}
-    {@render jobs('Depends on', family.waitsFor, 0, 'after')}
-  </dl>
-{/if}
-{#if row.holder || family.note || family.parent || family.children.length > 0}<hr />{/if}
 <dl class="facts-list">
   {#if row.name}<dt>Job name</dt>
     <dd>{visible(row.name)}</dd>{/if}
@@ -142,12 +111,5 @@
     flex-wrap: wrap;
     align-items: center;
     gap: 2px 6px;
-  }
-  /* Keeps links in neighbouring lines 24 px apart, so that each is easy to hit. */
-  .line + .line {
-    margin-top: 6px;
-  }
-  .note {
-    margin-bottom: 3px;
   }
 </style>

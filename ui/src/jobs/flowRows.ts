@@ -21,7 +21,10 @@ export function flowRows(jobs: FlowJob[], open: string, presses: ReadonlyMap<str
   }
   const rows: FlowRow[] = [];
   const nested = new Set(jobs.flatMap((job) => job.children));
-  const ahead: FlowRow[] = jobs.filter((_, at) => !nested.has(at)).map((job) => ({ job, depth: 0 })).reverse();
+  const ahead: FlowRow[] = jobs
+    .filter((_, at) => !nested.has(at))
+    .map((job) => ({ job, depth: 0 }))
+    .reverse();
   for (let row = ahead.pop(); row; row = ahead.pop()) {
     rows.push(row);
     if (row.hidden) continue;

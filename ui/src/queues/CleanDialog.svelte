@@ -80,7 +80,11 @@
           {#if preview.value.jobIds.length > 0}
             {@const others = preview.value.matching - preview.value.jobIds.length}
             <dt>Job IDs:</dt>
-            <dd><code>{preview.value.jobIds.map((id) => shortId(id)).join(', ')}</code>{others > 0 ? ` and ${count(others)} more` : ''}</dd>
+            <dd>
+              <code>{preview.value.jobIds.map((id) => shortId(id)).join(', ')}</code>{others > 0
+                ? ` and ${count(others)} more`
+                : ''}
+            </dd>
           {/if}
           <dt>Not affected:</dt>
           <dd><Sentence text={preview.value.kept} /></dd>

@@ -340,7 +340,6 @@ export function jobDetail(row: JobRow, over: Partial<JobDetail> = {}): JobDetail
     ],
     life: [],
     inFlow: false,
-    family: { parent: null, children: [], childrenTotal: 0, waitsFor: [], note: null },
     generation: 7,
     notLoaded: [],
     dataMark: '00000000000000a1',

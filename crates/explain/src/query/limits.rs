@@ -49,8 +49,6 @@ pub const STORED_PLAN_JOBS_MAX: usize = 200_000;
 pub const SKIPPED_ROWS_MAX: usize = 100;
 /// Jobs or keys shown in the preview of a bulk action.
 pub const SAMPLE_ROWS: usize = 20;
-/// Children or dependencies shown for a job.
-pub const RELATIVES_SHOWN_MAX: usize = 100;
 /// Active jobs shown for a client.
 pub const LEASES_SHOWN_MAX: usize = 100;
 /// Keys per bulk action. Matches the number of released keys that the engine retains for undo.

@@ -1,7 +1,7 @@
 //! Describes one bunqueue job as a backend would.
 
 use crate::core_backend::{queued, read};
-use crate::jobs::{allowed, detail, family, row};
+use crate::jobs::{allowed, detail, row};
 use crate::query::key_alerts::KeyInspector;
 use crate::query::local_queue;
 use onceover_actions::ui::details::job::OpenedJob;
@@ -36,7 +36,6 @@ pub fn open(core: &CoreView<'_>, job: &Job) -> OpenedJob {
         values: detail::values(core, job, data.as_deref()),
         first_wait: first_wait(job),
         is_in_flow: core.engine.is_in_flow(job),
-        family: family::family(core, job),
         add_seq: core.add_log.creator(job.generation).map(|entry| entry.seq),
         queue: local_queue::find(core, &job.spec.queue),
         heartbeat_at: has_heartbeat.then_some(job.last_heartbeat.0),
@@ -127,7 +126,7 @@ fn runs(core: &CoreView<'_>, job: &Job) -> (Vec<Run>, u64) {
 /// Returns the run that the first step starts, if it does.
 fn timeline_run(core: &CoreView<'_>, job: &Job, steps: &[TimelineEntry]) -> Option<Run> {
     let start = steps.first().filter(|step| step.state == State::Active)?;
-    let worker = start.worker.clone().map(|name| label(core, &Worker { name: Some(name), client: None }));
+    let worker = start.worker.clone().map(|name| label(core, &Worker { name: Some(name), ..Worker::default() }));
     let run = Run::started(start.at.0, worker);
     // An expired lock has no timeline entry.
     let mut failures = job.rare().into_iter().flat_map(|rare| &rare.failed_attempts);

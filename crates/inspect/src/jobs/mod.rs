@@ -3,7 +3,6 @@
 pub(crate) mod actions;
 pub(crate) mod allowed;
 pub(crate) mod detail;
-pub(crate) mod family;
 mod record;
 pub(crate) mod removed;
 pub(crate) mod row;

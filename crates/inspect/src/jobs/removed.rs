@@ -13,9 +13,7 @@ use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::JobId;
 use onceover_explain::api::request::{JobsQuery, RemovedJobs};
 use onceover_explain::api::result::bad_request;
-use onceover_explain::api::view::{
-    Action, ActionStatus, ApiError, Family, JobDetail, JobKey, JobRow, JobsPage, Removal,
-};
+use onceover_explain::api::view::{Action, ActionStatus, ApiError, JobDetail, JobKey, JobRow, JobsPage, Removal};
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::limits::{LOG_STEP_MAX, PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
 use onceover_explain::rows::job::{Field, JobFacts, parse_filter};
@@ -222,7 +220,6 @@ pub async fn detail(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiE
         values: JobValues::from_record(&job, &detail),
         first_wait: FirstWait::from_options(&detail),
         is_in_flow: false,
-        family: Family::default(),
         add_seq: Some(job.seq),
         queue: None,
         heartbeat_at: None,

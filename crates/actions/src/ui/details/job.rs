@@ -8,7 +8,7 @@ use crate::ui::details::{DetailSource, with_others};
 use onceover_backend::{
     self as backend, Backend, BoxFuture, Capability, JobAction, JobChange, JobState, Queue, System,
 };
-use onceover_explain::api::view::{Action, ActionStatus, ApiError, BlockingJob, Family, JobDetail, JobRow, TimeEntry};
+use onceover_explain::api::view::{Action, ActionStatus, ApiError, BlockingJob, JobDetail, JobRow, TimeEntry};
 use onceover_explain::rows::lifecycle::edit_spans;
 use onceover_explain::text::blocker::{self, FailedJob};
 use onceover_explain::text::queue::job_note;
@@ -20,7 +20,6 @@ pub struct OpenedJob {
     pub values: JobValues,
     pub first_wait: FirstWait,
     pub is_in_flow: bool,
-    pub family: Family,
     /// The add that created the job.
     pub add_seq: Option<u64>,
     pub queue: Option<Queue>,
@@ -77,7 +76,6 @@ pub fn describe(opened: OpenedJob, &Snapshot { revision, now }: &Snapshot) -> Jo
         life: lifecycle(&detail, opened.first_wait, now),
         edits: edit_spans(&detail.edits),
         in_flow: opened.is_in_flow,
-        family: opened.family,
         generation: opened.generation,
         data_mark: opened.data_mark,
         add_seq: opened.add_seq,

@@ -186,7 +186,6 @@ pub struct JobDetail {
     #[cfg_attr(test, ts(optional))]
     pub edits: Option<Vec<LifeSpan>>,
     pub in_flow: bool,
-    pub family: Family,
     /// Must be sent back to edit the payload.
     pub generation: u64,
     /// An opaque version of the payload, which must be sent back to edit it.
@@ -235,29 +234,6 @@ pub struct NotLoaded {
     pub part: JobPart,
     /// Absent if the server does not report the size.
     pub bytes: Option<u64>,
-}
-
-/// A job's parent and dependencies.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS))]
-#[serde(rename_all = "camelCase")]
-pub struct Family {
-    pub parent: Option<Relative>,
-    /// The first few children.
-    pub children: Vec<Relative>,
-    pub children_total: u64,
-    /// The first few dependencies that are not children.
-    pub waits_for: Vec<Relative>,
-    /// Explains why the job is blocked.
-    pub note: Option<String>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(ts_rs::TS))]
-#[serde(rename_all = "camelCase")]
-pub struct Relative {
-    pub id: String,
-    pub state: JobState,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

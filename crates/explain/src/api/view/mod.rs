@@ -46,8 +46,8 @@ pub use connections::{
 pub use flow::{FlowJob, FlowView, LifeSpan};
 pub use history::{DuplicatedKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};
 pub use jobs::{
-    BlockingJob, ChangePreview, Family, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage,
-    JobsPreview, LogLine, NotLoaded, Relative, Removal, SearchMatch, TimeEntry,
+    BlockingJob, ChangePreview, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage, JobsPreview,
+    LogLine, NotLoaded, Removal, SearchMatch, TimeEntry,
 };
 pub use keys::{
     KeyAlert, KeyAlertCode, KeyAlertGroup, KeyAlertsView, KeyCounts, KeyDetail, KeyGroup, KeyKind, KeyRow, KeyWorker,
