@@ -41,7 +41,7 @@ def test_a_duplicate_is_explained_and_leads_to_its_key_and_job(page, library):
     page.at("jobs.details").click()
     page.at("jobs.showAdds").click()
     expect(page.at("adds.row")).to_have_count(2)
-    page.at("adds.chip.dataDiffers").click()
+    page.at("adds.chip.notRun").click()
     expect(page.at("adds.row")).to_have_count(1)
 
 

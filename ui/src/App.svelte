@@ -24,6 +24,8 @@
   import { startConnections } from './connections/open.svelte';
   import UnavailableScreen from './connections/UnavailableScreen.svelte';
   import Lazy from './controls/Lazy.svelte';
+  import { recovery } from './adds/recovery.svelte';
+  import RecoveryDialog from './adds/RecoveryDialog.svelte';
   import PlannedChangeDialog from './components/PlannedChangeDialog.svelte';
   import { plannedChange } from './lib/plannedChange.svelte';
   import JobChangeDialog from './jobs/JobChangeDialog.svelte';
@@ -247,6 +249,7 @@
   <RemoteCodeDialog />
   <LeftAloneDialog />
   {#key jobChange.pending}{#if jobChange.pending}<JobChangeDialog pending={jobChange.pending} />{/if}{/key}
+  {#key recovery.pending}{#if recovery.pending}<RecoveryDialog pending={recovery.pending} />{/if}{/key}
   {#key plannedChange.pending}{#if plannedChange.pending}<PlannedChangeDialog
         pending={plannedChange.pending}
       />{/if}{/key}

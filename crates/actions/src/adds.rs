@@ -2,6 +2,7 @@
 
 use crate::why::recent_adds;
 use crate::{ActionError, queue_name};
+use onceover_backend::status::{NewerWork, StatusList, StatusReport};
 use onceover_backend::{
     Add, AddEdits, AddJob, AddResult, AddTarget, Backend, Capability, Caveat, Consequence, Decision, Error, ErrorKind,
     Guarded, Job, Loss, NewJob, OriginalAdd, Plan, Prediction, QueueName, Refusal,
@@ -9,6 +10,7 @@ use onceover_backend::{
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::time::Millis;
 use onceover_explain::text::decision::{add_result_sentence, predicted_sentences};
+use onceover_explain::text::status::{older_payload_warning, redundant_replay_note};
 use onceover_explain::text::words::{code, exact_duration, visible, visible_sentence};
 use serde::de::IgnoredAny;
 
@@ -116,6 +118,10 @@ pub async fn send(backend: &Guarded, plan: Plan<AddJob>) -> Result<AddReport, Ac
 /// What an add does to other work, as sentences.
 pub struct Warnings {
     pub losses: Vec<String>,
+    /// Set if a replay's payload would replace a newer one, or run after it.
+    pub older: Option<String>,
+    /// Set if a replay's work has completed or is pending. The user may well intend that.
+    pub redundant: Option<String>,
     /// Set if the new job would run beside an unfinished one that has its key without holding it.
     pub twin: Option<String>,
     /// Set if the search for such a job was incomplete. For a replay, that is reported in `twin`.
@@ -127,7 +133,12 @@ impl Warnings {
     pub async fn read(backend: &Guarded, plan: &AddJob, is_replay: bool) -> Result<Warnings, Error> {
         let Prediction { add, decision, losses, .. } = &plan.prediction;
         let losses = losses.iter().map(|loss| visible_sentence(&loss.to_string())).collect();
-        let mut warnings = Warnings { losses, twin: None, note: None };
+        let status = original_status(backend, plan).await?;
+        let deletes_work = plan.prediction.deletes_unfinished_work();
+        let newer = status.newer.clone().or_else(|| newer_owner(plan));
+        let older = newer.map(|newer| older_payload_warning(&newer, deletes_work));
+        let redundant = redundant_replay_note(&status).filter(|_| decision.outcome() == Outcome::Created);
+        let mut warnings = Warnings { losses, older, redundant, twin: None, note: None };
         let is_beside_owner = matches!(decision, DecisionCode::Replaced | DecisionCode::Moved);
         if let Some(key) = &add.key
             && decision.outcome() == Outcome::Created
@@ -144,8 +155,28 @@ impl Warnings {
     }
 
     pub fn all(&self) -> Vec<String> {
-        self.losses.iter().chain(&self.twin).cloned().collect()
+        self.older.iter().chain(&self.losses).chain(&self.twin).cloned().collect()
     }
+}
+
+/// Returns the status of the add that a plan replays. A broker is asked again, because a form can stay open for long.
+async fn original_status(backend: &Guarded, plan: &AddJob) -> Result<StatusReport, Error> {
+    let request = &plan.request;
+    let status = match request.replay_of() {
+        Some(seq) => {
+            let original = Add::new(request.queue.clone(), 0, seq.to_string(), Decision::Unknown);
+            backend.load_add(&original).await?.and_then(|add| add.trace.status)
+        }
+        None => request.status.clone(),
+    };
+    Ok(*status.unwrap_or_default())
+}
+
+/// Returns the job that holds a replay's key, if it is newer than the replayed job. This needs no add log.
+fn newer_owner(plan: &AddJob) -> Option<NewerWork> {
+    let owner = plan.prediction.held.as_ref()?.owner.as_ref()?;
+    let is_newer = plan.request.replay_of().is_none() && owner.added_at? > plan.request.job_added_at?;
+    (is_newer && owner.state.is_unfinished()).then(|| NewerWork { job: Some(owner.id.clone()), is_pending: true })
 }
 
 /// A planned replay, and what its preview says.
@@ -165,7 +196,11 @@ async fn plan_original(backend: &Guarded, original: OriginalAdd, payload: Option
     if let Some(caveat) = original.caveat.filter(|caveat| payload.is_none() || matches!(caveat, Caveat::Rebuilt(_))) {
         summary += &format!(" {}", visible_sentence(&caveat.to_string()));
     }
-    Ok(Replay { warnings: Warnings::read(backend, &plan, true).await?, plan, summary })
+    let warnings = Warnings::read(backend, &plan, true).await?;
+    if let Some(note) = &warnings.redundant {
+        summary += &format!(" {note}");
+    }
+    Ok(Replay { plan, summary, warnings })
 }
 
 /// Plans to send a job's add again, with `payload` (JSON) instead of its own if given. Changes nothing.
@@ -210,14 +245,12 @@ pub fn has_add_log(backend: &dyn Backend) -> bool {
     backend.capabilities().supports(Capability::DuplicatePayloads)
 }
 
-/// Returns the newest add with one of these keys or job IDs that the job `owner` made a duplicate, unless a later add has created a job.
+/// Returns the newest add with one of these keys or job IDs that the job `owner` made a duplicate, if its work is missing.
 pub async fn newest_discarded(backend: &dyn Backend, queue: &QueueName, names: &[&str], owner: &str) -> Option<Add> {
     let mut found = Vec::new();
     for name in names.iter().filter(|_| has_add_log(backend)) {
         let newest = recent_adds(backend, &queue.to_string(), name).await.rows.into_iter().flatten().next();
-        found.extend(
-            newest.filter(|add| add.is_dropped() && add.schedule.is_none() && add.job.as_deref() == Some(owner)),
-        );
+        found.extend(newest.filter(|add| add.is_in(StatusList::Blocked) && add.job.as_deref() == Some(owner)));
     }
     found.into_iter().max_by_key(|add| add.at)
 }

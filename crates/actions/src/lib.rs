@@ -10,6 +10,7 @@ pub mod keys;
 pub mod patterns;
 pub mod queue_name;
 pub mod queues;
+pub mod recovery;
 mod redis_name;
 mod report;
 pub mod ui;

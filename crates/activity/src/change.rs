@@ -123,6 +123,10 @@ impl Change {
         Change::named(Verb::new("replay", "Replay", "Replayed"), "the add of job", job).in_queue(queue).confidential()
     }
 
+    pub fn replay_many(queue: Option<&str>) -> Change {
+        Change::many(Verb::new("replay", "Replay", "Replayed"), "add").in_queue(queue).confidential()
+    }
+
     pub fn replay_logged(queue: Option<&str>, seq: u64) -> Change {
         let change = Change::new(Verb::new("replay", "Replay", "Replayed"), format!("add #{seq}"));
         change.with_target(seq).in_queue(queue).confidential()

@@ -5,6 +5,8 @@ use crate::choice::parse_expected_state;
 use crate::jobs::RemoveArgs;
 use crate::jobs::{BulkArgs, ChangeOptions, JobsArgs, JobsOptions};
 use crate::queue::{AddArgs, CleanArgs, CleanOptions, QueueArgs, QueueOptions, QueuesArgs, QueuesOptions};
+use crate::recover::RecoverArgs;
+pub use crate::recover::RecoverOptions;
 use crate::server::{ServerArgs, parse_queue};
 use crate::{Env, Result};
 use clap::{Args, Subcommand};
@@ -73,6 +75,7 @@ pub enum Operation {
     Release(ReleaseOptions),
     Change(ChangeOptions),
     Replay(ReplayOptions),
+    Recover(RecoverOptions),
     Queues(QueuesOptions),
     Check(CheckOptions),
     Add(QueueOptions, NewJob),
@@ -256,9 +259,9 @@ pub(crate) enum ClientCommand {
     #[command(mut_arg("all", |arg| arg.help("Select all matching jobs in the queue. Requires --state, --find or --filter")))]
     Remove(RemoveArgs),
     /// Send an add again with its original payload and options
-    #[command(override_usage = "onceoverd replay [OPTIONS] --queue <QUEUE> [ADDRESS] <ID | --add <NUMBER>>", after_help = footer(
-        &["replay --queue emails 90377", "replay --queue emails --add 12", r#"replay --queue emails 90377 --data '{"to": "ada@example.com"}'"#],
-        Some("The job or add was not found, or the replay created no job"),
+    #[command(override_usage = "onceoverd replay [OPTIONS] --queue <QUEUE> [ADDRESS] <ID | --add <NUMBER> | --not-run>", after_help = footer(
+        &["replay --queue emails 90377", "replay --queue emails --add 12", "replay --queue emails --not-run", r#"replay --queue emails 90377 --data '{"to": "ada@example.com"}'"#],
+        Some("The job or add was not found, or a replay created no job"),
     ))]
     Replay {
         #[command(flatten)]
@@ -271,6 +274,8 @@ pub(crate) enum ClientCommand {
         /// Send this payload instead of the original. Use - to read it from stdin
         #[arg(long, value_name = "JSON")]
         data: Option<String>,
+        #[command(flatten)]
+        recover: RecoverArgs,
     },
     /// Pause a queue, so that workers start no new jobs
     #[command(override_usage = "onceoverd pause [OPTIONS] [ADDRESS] <QUEUE>", after_help = footer(
@@ -399,7 +404,10 @@ pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
         ClientCommand::Clean(mut args) => {
             (Operation::Clean(args.common.options()?, args.options()?), args.common.server)
         }
-        ClientCommand::Replay { common: ChangeArgs { queue, yes, mut server }, id, add, data } => {
+        ClientCommand::Replay { common: ChangeArgs { queue, yes, server }, recover, .. } if recover.not_run => {
+            (Operation::Recover(recover.options(queue, yes, server.json)?), server)
+        }
+        ClientCommand::Replay { common: ChangeArgs { queue, yes, mut server }, id, add, data, .. } => {
             let source = match add {
                 Some(number) => ReplayOf::Add(
                     number

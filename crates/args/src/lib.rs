@@ -19,6 +19,7 @@ pub mod jobs;
 mod maintenance;
 mod parser;
 pub mod queue;
+mod recover;
 mod server;
 mod tls;
 

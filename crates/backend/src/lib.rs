@@ -59,6 +59,7 @@ mod request;
 mod row_limit;
 pub mod runs;
 pub mod scripted;
+pub mod status;
 mod system;
 mod tally;
 mod text;

@@ -83,6 +83,10 @@ fn engine_state(state: JobState) -> Option<EngineState> {
 }
 
 impl Prediction {
+    pub fn deletes_unfinished_work(&self) -> bool {
+        self.losses.iter().any(|loss| matches!(loss, Loss::Owner(_) | Loss::OwnerUnderRule(_) | Loss::DeferredAdd(_)))
+    }
+
     /// Identifies each loss together with the creation time of its job, because another job can take the same ID.
     pub fn loss_versions(&self) -> Vec<String> {
         let owner_added_at = self.held.as_ref().and_then(|key| key.owner.as_ref()?.added_at);

@@ -228,6 +228,7 @@ pub struct LoggedRequest {
     /// When that job was created, if it still exists. The broker knows it by its generation, which is never reused.
     pub job_created_at: Option<i64>,
     pub is_edited_later: bool,
+    pub status: Option<Box<crate::status::StatusReport>>,
 }
 
 /// A `FLUSHDB` or `FLUSHALL` that deleted jobs or logged adds.

@@ -25,6 +25,17 @@ pub struct AddRequest {
     pub seq: Option<u64>,
     /// The schedule whose template this is.
     pub schedule: Option<String>,
+    /// The status that the original add had when it was read.
+    pub status: Option<Box<crate::status::StatusReport>>,
+    /// When the job was added from which the request was read.
+    pub job_added_at: Option<i64>,
+}
+
+impl AddRequest {
+    /// Returns the logged add that the broker must link the replay to. A broker that reports no status cannot do that.
+    pub fn replay_of(&self) -> Option<u64> {
+        self.seq.filter(|_| self.status.is_some())
+    }
 }
 
 /// How an add differs from the request that it starts from.
@@ -179,6 +190,7 @@ impl Guarded {
                 original.has_payload = stored.has_payload;
             }
         }
+        original.request.job_added_at = job.added_at;
         Ok(OriginalAdd { refusal: refusal.or(original.refusal), ..original })
     }
 
@@ -204,6 +216,7 @@ impl Guarded {
             original.request = self.read(self.backend.prepare_add(&original.request, &edits)).await?.request;
             original.has_payload = true;
         }
+        original.request.status.clone_from(&add.trace.status);
         Ok(original)
     }
 

@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 #[serde(default, rename_all = "camelCase")]
 pub struct AddTrace {
     pub library: Option<Library>,
+    /// What had become of the add's work when it was read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub status: Option<Box<crate::status::StatusReport>>,
     pub options: Option<Box<AddOptions>>,
     /// `None` if the key was free, or if that is unknown.
     pub key_before: Option<Expiry>,

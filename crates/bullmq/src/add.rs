@@ -215,7 +215,7 @@ pub async fn send(servers: &Servers, request: &AddRequest) -> Result<AddResult, 
     let (conn, keyspace, flavor) = &locate(servers, request).await?;
     let job = &StoredJob::from(request);
     if *flavor == Flavor::Bull {
-        return bull::add(conn, keyspace, job).await;
+        return bull::add(conn, keyspace, job, request.replay_of()).await;
     }
     let options: Json = serde_json::from_str(job.options).unwrap_or_default();
     let version = Version::read(conn, keyspace).await?;
@@ -227,7 +227,14 @@ pub async fn send(servers: &Servers, request: &AddRequest) -> Result<AddResult, 
         };
         let args = script_args(keyspace, job, &options, &owner, timestamp, version);
         let args: Vec<&str> = args.iter().map(AsRef::as_ref).collect();
-        let response = script::run(conn, source!("add.lua"), &script_keys(keyspace, job.key, &owner), &args).await?;
+        let response = script::run_add(
+            conn,
+            source!("add.lua"),
+            &script_keys(keyspace, job.key, &owner),
+            &args,
+            request.replay_of(),
+        )
+        .await?;
         if let [Some(decision), Some(job)] = &list(&response).iter().map(text).collect::<Vec<_>>()[..]
             && decision != "again"
         {

@@ -81,7 +81,9 @@ pub async fn logged(servers: &Servers, selection: LogSelection<'_>) -> Result<Ve
 }
 
 fn of_logged(add: &Add) -> Option<OriginalAdd> {
-    let links = add.links.as_deref()?;
+    if !add.has_request {
+        return None;
+    }
     let sent = add.options.as_ref()?.text()?;
     let parsed: Json = sent.parse().ok()?;
     // BullMQ's scripts drop the options that a client sends as nil.
@@ -90,10 +92,11 @@ fn of_logged(add: &Add) -> Option<OriginalAdd> {
     let data = add.data.as_ref().and_then(Content::text);
     let mut found = original(&add.queue, add.name.as_deref()?, add.key.as_deref(), &options, data);
     found.request.seq = add.seq();
+    found.request.status.clone_from(&add.trace.status);
     found.refusal = found
         .refusal
-        .or(links.is_in_flow.then_some(Refusal::InFlow))
-        .or(links.is_scheduled.then_some(Refusal::Scheduled));
+        .or(add.trace.is_in_flow.then_some(Refusal::InFlow))
+        .or(add.schedule.is_some().then_some(Refusal::Scheduled));
     let id = if add.is_injected_duplicate() { None } else { add.unused_id.as_ref().or(add.job.as_ref()) };
     found.node = Some(BatchMember {
         batch: add.trace.batch,

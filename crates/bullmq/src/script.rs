@@ -47,6 +47,22 @@ pub async fn run(conn: &Connection, script: &str, keys: &[String], args: &[&str]
     check(conn, conn.write(&command).await?.pop().unwrap_or_default())
 }
 
+/// Works like [`run`]. An Onceover broker logs the script's add as a replay of the entry `original`.
+pub async fn run_add(
+    conn: &Connection,
+    script: &str,
+    keys: &[String],
+    args: &[&str],
+    original: Option<u64>,
+) -> Result<Value, Error> {
+    let Some(original) = original else { return run(conn, script, keys, args).await };
+    let mut commands = Pipeline::new();
+    commands.cmd("ONCEOVER").arg("REPLAY").arg(original);
+    commands.cmd("EVAL").arg(script).arg(keys.len()).arg(keys).arg(args);
+    commands.cmd("ONCEOVER").arg("REPLAY").arg(0);
+    check(conn, conn.write(&commands).await?.into_iter().nth(1).unwrap_or_default())
+}
+
 /// Converts a script's error response into an `Err`, whose kind says whether the script may have been applied in part.
 pub fn check(conn: &Connection, response: Value) -> Result<Value, Error> {
     let Value::ServerError(error) = &response else { return Ok(response) };

@@ -10,6 +10,7 @@ use crate::keyspace::Keyspace;
 use crate::libraries::Version;
 use crate::owners::BATCH_SIZE;
 use onceover_backend::scripted::parse_dedup;
+use onceover_backend::status::{AddStatus, Cause, NewerWork, StatusReport};
 use onceover_backend::trace::{AddOptions, JobEvent, JobEventKind, JobTrace, Library, PreviousJob, has_started};
 use onceover_backend::{Add, Decision, Dedup, Error, JobState, System};
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -24,6 +25,9 @@ pub struct Tracer<'a> {
     entries: &'a [Entry],
     jobs: HashMap<&'a str, Vec<(&'a Entry, JobState)>>,
 }
+
+/// For each entry that removed a replaced job, the job that finally took its place, and that job's state.
+type Replacements<'a> = HashMap<EntryId, (&'a str, JobState)>;
 
 /// The jobs of one key.
 #[derive(Default)]
@@ -66,6 +70,7 @@ impl<'a> Tracer<'a> {
         keys.extend(adds.iter().filter(shows_key).filter_map(|add| Some((add.job.clone()?, add.key.clone()))));
         keys.retain(|job, _| self.jobs.contains_key(&**job));
         let (by_key, last_unknown) = self.jobs_by_key(keys);
+        let replacements = self.replacements();
         for add in adds {
             let Some((id, job)) = entry_id(add).zip(add.job.clone()) else { continue };
             let of_key =
@@ -75,6 +80,7 @@ impl<'a> Tracer<'a> {
             add.trace.library.get_or_insert(Library { system: System::BullMq, newest_feature: None });
             if add.is_created() {
                 add.trace.job = Some(Box::new(job_trace(later)));
+                add.trace.status = Some(Box::new(self.status(add, &job, id, &replacements)));
                 add.trace.previous =
                     self.previous(&job, id, of_key).filter(|_| add.decision == Decision::Created).map(Box::new);
                 continue;
@@ -82,6 +88,12 @@ impl<'a> Tracer<'a> {
             let current = add.held_key.as_ref().and_then(|key| key.owner.as_ref()).map(|owner| owner.state);
             add.existing_state = self.state_at(&job, id).or(current.filter(|_| later.is_empty()));
             add.trace.job = self.deferred_job(id).map(Box::new);
+            if matches!(add.decision, Decision::Deferred | Decision::DeferredUpdated)
+                && current.is_some_and(JobState::is_unfinished)
+            {
+                add.trace.status =
+                    Some(Box::new(StatusReport { status: AddStatus::Pending, ..StatusReport::default() }));
+            }
             let is_followed = of_key.is_some_and(|jobs| jobs.last_start > id)
                 || later.iter().any(|(_, state)| *state == JobState::Active);
             let may_be_followed = last_unknown > id && add.decision != Decision::ExistingJobId && current.is_none();
@@ -91,6 +103,55 @@ impl<'a> Tracer<'a> {
                 has_started => has_started,
             };
         }
+    }
+
+    /// Reports what the events prove about an add that created a job. They have no payloads, so they cannot show that one never ran.
+    fn status(&self, add: &Add, job: &str, id: EntryId, replacements: &Replacements<'_>) -> StatusReport {
+        let (changed_at, state) = self.last_change(job, id);
+        // `drain` and `clean` remove waiting jobs without naming them.
+        let may_be_gone = add.data.is_none() || self.split(job, id)[1].iter().any(|(entry, _)| is_added(entry));
+        let status = if state.is_unfinished() && may_be_gone { AddStatus::Unknown } else { AddStatus::of_job(state) };
+        let newer = replacements
+            .get(&changed_at)
+            .map(|(job, state)| NewerWork { job: Some((*job).to_owned()), is_pending: state.is_unfinished() });
+        StatusReport {
+            status,
+            job: Some(job.to_owned()),
+            cause: newer.is_some().then_some(Cause::Replaced),
+            newer,
+            ..StatusReport::default()
+        }
+    }
+
+    /// Returns the last state of the job that was added at `id`, and the entry that set it. A finished job keeps its state when it is removed.
+    fn last_change(&self, job: &str, id: EntryId) -> (EntryId, JobState) {
+        let mut last = (id, JobState::Waiting);
+        for (entry, state) in self.split(job, id)[1].iter().take_while(|(entry, _)| !is_added(entry)) {
+            if *state != JobState::Gone || last.1.is_unfinished() {
+                last = (entry.id, *state);
+            }
+        }
+        last
+    }
+
+    fn replacements(&self) -> Replacements<'a> {
+        let mut found = Replacements::new();
+        for pair in self.entries.windows(2).rev() {
+            if let EventKind::Removed { job: removed } = &pair[0].kind
+                && let EventKind::Deduplicated { job, other: Some(other), .. } = &pair[1].kind
+                && other == removed
+                && let Some((added, _)) = self.split(job, pair[1].id)[1].first()
+            {
+                let (changed_at, state) = self.last_change(job, added.id);
+                let last = if AddStatus::of_job(state).supersedes() {
+                    Some((job.as_str(), state))
+                } else {
+                    found.get(&changed_at).copied()
+                };
+                found.extend(last.map(|last| (pair[0].id, last)));
+            }
+        }
+        found
     }
 
     /// Groups the jobs by key. Also returns where the newest job was added that has started and whose key is unknown.

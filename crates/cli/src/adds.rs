@@ -5,6 +5,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use onceover_actions::queue_name;
 use onceover_backend::record::JobEnd;
+use onceover_backend::status::AddStatus;
 use onceover_backend::{Add, AddsMode, Backend, Capability, Content, Decision, Error, ErrorKind, System};
 use onceover_explain::text::decision::{advice, full_sentence};
 use onceover_explain::text::record::end_sentence;
@@ -34,6 +35,7 @@ struct Line<'a> {
     #[serde(flatten)]
     queue: Value,
     decision: &'a str,
+    status: AddStatus,
     /// The number of adds that this line represents.
     count: u64,
     job: Option<&'a str>,
@@ -186,6 +188,11 @@ fn print(adds: &[Add], json: bool, Widths(widths): &mut Widths) {
         let job = add.job.as_deref().map(visible).filter(|id| !why.contains(&format!("`{id}`")));
         let job = job.map(|id| format!(" (job {id})")).unwrap_or_default();
         let end = add.trace.end.as_deref().map(|end| format!(" {}", end_sentence(end))).unwrap_or_default();
+        let end = match add.status() {
+            AddStatus::Unknown => end,
+            AddStatus::Completed | AddStatus::Pending | AddStatus::Failed if add.is_created() => end,
+            status => format!("{end} Status: {}.", status.as_str()),
+        };
         terminal::print_wrapped(line.then(format!("  {why}")).then(Text::styled(Style::Dim, job)).then(end));
     }
 }
@@ -196,6 +203,7 @@ fn print_json(add: &Add, why: &str) {
         seq: add.seq(),
         queue: add.queue.json_fields(),
         decision: add.decision.as_str(),
+        status: add.status(),
         count: add.count,
         job: add.job.as_deref(),
         key: add.key.as_deref(),

@@ -15,6 +15,7 @@ mod listing;
 mod mcp;
 mod queues;
 mod recorder;
+mod recover;
 mod release;
 mod rule;
 mod search;
@@ -123,6 +124,7 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
             release::release(&select(&mut options.queue).await?, &address, &options, recorder).await
         }
         Operation::Change(mut options) => change::change(&select(&mut options.queue).await?, &address, &options).await,
+        Operation::Recover(mut options) => recover::recover(&select(&mut options.queue).await?, &options).await,
         Operation::Replay(mut options) => add::replay(&select(&mut options.queue).await?, options).await,
         Operation::Check(options) => {
             let server = if options.is_quiet { open_quietly(&address, address_hint).await? } else { connect().await? };

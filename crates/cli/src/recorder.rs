@@ -139,7 +139,7 @@ impl Recorder {
 }
 
 fn ending(tally: Tally) -> Ending {
-    if let Some(add) = &tally.add {
+    if let Some(add) = tally.add.as_ref().filter(|_| tally.applied == 1) {
         return Ending::of_add(&add.job, matches!(add.decision, Decision::Created | Decision::Replaced));
     }
     let ending = Ending::of_items(tally.applied, tally.error.is_some() || tally.skipped > 0, tally.is_unconfirmed());
@@ -190,6 +190,7 @@ pub fn describe(operation: &Operation) -> Option<Change> {
             ReplayOf::Job(id) => Change::replay(Some(&options.queue), id),
             ReplayOf::Add(seq) => Change::replay_logged(Some(&options.queue), *seq),
         },
+        Operation::Recover(options) => Change::replay_many(Some(&options.queue)),
         Operation::Add(options, _) => Change::add(&options.queue),
         Operation::SetPaused(options, is_paused) => Change::set_paused(&options.queue, *is_paused),
         Operation::Clean(options, clean) => clean_change(&options.queue, clean.state.as_str(), clean.older_than_ms),

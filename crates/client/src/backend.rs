@@ -283,7 +283,11 @@ impl Writer for BrokerBackend {
 
     async fn add(&self, request: &AddRequest) -> Result<AddResult, Error> {
         match self.client.kind() {
-            ServerKind::Onceover => onceover::send(&self.client, &request.into()).await,
+            ServerKind::Onceover => {
+                let mut push = crate::Push::from(request);
+                push.fields["replayOf"] = request.replay_of().into();
+                onceover::send(&self.client, &push).await
+            }
             ServerKind::Bunqueue => bunqueue::add::send(&self.client, &request.into()).await,
         }
     }

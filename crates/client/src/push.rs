@@ -94,7 +94,7 @@ impl Push {
         };
         let queue = parse::queue(fields["queue"].as_str().unwrap_or_default());
         let request =
-            AddRequest { queue, job, options: Some(fields.to_string()), packed: self.data, seq: None, schedule: None };
+            AddRequest { queue, job, options: Some(fields.to_string()), packed: self.data, ..AddRequest::default() };
         OriginalAdd { request, refusal, has_payload: true, caveat: None, node: None }
     }
 }

@@ -11,8 +11,9 @@ use onceover_actions::ui::details::add::{AddValues, OpenedAdd, Present, follows_
 use onceover_actions::ui::details::job_values::text;
 use onceover_backend::job_options::long_name;
 use onceover_backend::record::JobEnd;
+use onceover_backend::status::{AddStatus, StatusReport};
 use onceover_backend::{
-    Add, Backend, CLOCK_SKEW_MAX_MS, Capability, Content, Decision, JobState, Key, KeyKind, QueueSystem,
+    Add, Backend, CLOCK_SKEW_MAX_MS, Capability, Content, Decision, JobDetail, JobState, Key, KeyKind, QueueSystem,
 };
 use onceover_broker::observe::add_log::AddEntry;
 use onceover_engine::model::key::DecisionCode;
@@ -20,7 +21,7 @@ use onceover_explain::api::request::{AddsChip, AddsQuery};
 use onceover_explain::api::result::add_not_found;
 use onceover_explain::api::view::{AddCounts, AddRow, AddsPage, ApiError, ApiErrorCode, Chip, Named};
 use onceover_explain::query::limits::PAGE_ROWS_MAX;
-use onceover_explain::rows::add::{AddFacts, build_filter};
+use onceover_explain::rows::add::{AddFacts, Restriction, build_filter};
 use onceover_explain::rows::remote::{UNREPORTED_ADD_FIELDS, add_facts, add_row};
 use onceover_explain::text::content::{text_or_size, undecided_note};
 use onceover_explain::text::decision::{KeyChange, script_response};
@@ -42,6 +43,7 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
     let (mut counts, mut rows, mut next) = (AddCounts::default(), Vec::new(), None);
     let (mut total, mut newer, mut unsearched) = (0, 0, 0);
     let now = cache.now();
+    let restriction = Restriction::of(query);
     let within = query.within.map(|seq| cache.log.get(seq).and_then(ticks::series));
     let groups_ticks = query.group_ticks && within.is_none() && filter.is_empty() && query.chip == AddsChip::All;
     let ticks = if groups_ticks { Ticks::count(cache.log.before(u64::MAX)) } else { Ticks::default() };
@@ -53,11 +55,20 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
         counts.data_differs += count(AddsChip::DataDiffers);
         counts.may_run_twice += count(AddsChip::MayRunTwice);
         counts.late += count(AddsChip::Late);
+        let statuses = counts.statuses.get_or_insert_default();
+        statuses.not_run += count(AddsChip::NotRun);
+        statuses.repeated += count(AddsChip::Repeated);
+        statuses.superseded += count(AddsChip::Superseded);
+        if !restriction.is_none() && !restriction.accepts(&cache.add_facts(seq, add, &add.queue.id(), now)) {
+            continue;
+        }
         if ticks.hides(seq, add) || within.is_some_and(|series| series.is_none() || series != ticks::series(add)) {
             continue;
         }
         let matches = if is_in(add, query.chip) {
             filter.decide(&cache.add_facts(seq, add, &add.queue.id(), now))
+        } else if query.chip.status_list().is_some() {
+            add.trace.status.is_some().then_some(false)
         } else {
             (query.chip != AddsChip::Late || add.is_late().is_some()).then_some(false)
         };
@@ -71,7 +82,11 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
             continue;
         }
         match rows.len() < limit {
-            true => rows.push(AddRow { group: ticks.group(seq, add), ..cache.logged_row(seq, add) }),
+            true => rows.push(AddRow {
+                group: ticks.group(seq, add),
+                status: Some(add.status()),
+                ..cache.logged_row(seq, add)
+            }),
             false => next = next.or_else(|| rows.last().map(|row: &AddRow| row.seq.to_string())),
         }
     }
@@ -90,6 +105,24 @@ pub fn page(connection: &Connection, query: &AddsQuery) -> Result<AddsPage, ApiE
         note: undecided_note(unsearched, "add"),
         gap: connection.backend.capabilities().reason(Capability::PastAdds).map(str::to_owned),
     })
+}
+
+/// Returns every matching add, newest first.
+pub fn select(connection: &Connection, query: &AddsQuery) -> Result<Vec<(u64, Add)>, ApiError> {
+    let filter = build_filter(query)?.refuse_unreported(&UNREPORTED_ADD_FIELDS)?;
+    let restriction = Restriction::of(query);
+    let cache = connection.cache();
+    let series = query.within.map(|seq| cache.log.get(seq).and_then(ticks::series));
+    let mut found = Vec::new();
+    for (seq, add) in cache.log.before(u64::MAX).filter(|(_, add)| is_in(add, query.chip)) {
+        let queue = add.queue.id();
+        let facts = cache.add_facts(seq, add, &queue, cache.now());
+        let is_in_group = series.is_none_or(|series| series.is_some() && series == ticks::series(add));
+        if is_in_group && restriction.accepts(&facts) && filter.accepts(&facts) {
+            found.push((seq, add.clone()));
+        }
+    }
+    Ok(found)
 }
 
 impl Connection {
@@ -176,27 +209,27 @@ impl Connection {
 /// Reads an add. If the server has no record of its payloads, they come from its job.
 pub async fn open(connection: &Connection, seq: u64) -> Result<OpenedAdd, ApiError> {
     connection.recheck_late(Some(seq)).await;
+    connection.cache().log.expire_statuses();
     let mut add = connection.logged_add(seq).await?;
     let is_id_reused = connection.with_reused_job_id(vec![seq]).await?.contains(&seq);
-    let job = match add.job.as_ref().filter(|_| !is_id_reused) {
-        Some(id) => if_queue_exists(connection.backend.job(&add.queue.to_string(), id).await)?
-            .flatten()
-            .map(|detail| detail.job),
+    let detail = match add.job.as_ref().filter(|_| !is_id_reused) {
+        Some(id) => if_queue_exists(connection.backend.job(&add.queue.to_string(), id).await)?.flatten(),
         None => None,
     };
+    let job_status = detail.as_ref().map(status_of_job);
+    let job = detail.map(|detail| detail.job);
     let added_at = if connection.origin.is_local() { None } else { job.as_ref().and_then(|job| job.added_at) };
     let is_id_reused = is_id_reused || added_at > Some(add.at.saturating_add(CLOCK_SKEW_MAX_MS));
     let job = job.filter(|_| !is_id_reused);
     let state = job.as_ref().map_or(JobState::Gone, |job| job.state);
-    let is_replayed = match &connection.origin {
-        Origin::Local { broker, .. } => {
-            broker.view(move |core| core.add_log.is_replayed(seq)).await.map_err(broker_down)?
-        }
-        Origin::Remote => false,
-    };
     let recorded = connection.backend.load_add(&add).await?;
     if !connection.origin.is_local() && add.is_created() && state == JobState::Gone {
         read_end(connection, seq, &mut add, recorded.as_ref()).await?;
+    }
+    match recorded.as_ref().and_then(|recorded| recorded.trace.status.clone()) {
+        None if add.is_created() && job.is_some() => add.trace.status = job_status.map(Box::new),
+        None => {}
+        recorded => add.trace.status = recorded,
     }
     let next_add = next_add(connection, seq, &add).await?;
     let (data, owner_data, options) = match recorded {
@@ -226,12 +259,22 @@ pub async fn open(connection: &Connection, seq: u64) -> Result<OpenedAdd, ApiErr
         initial_state: None,
         is_id_reused,
         is_paused: cache.queues.get(&add.queue).is_some_and(|queue| queue.is_paused == Some(true)),
-        is_replayed,
         stuck: if is_id_reused { None } else { cache.stuck_key(&row) },
         key_end: KeyChange::Free,
         next_add,
     };
     Ok(OpenedAdd { add, row, values, present, can: connection.can() })
+}
+
+/// Returns the status of the add that created a job, on a server without an add log.
+fn status_of_job(detail: &JobDetail) -> StatusReport {
+    let status = AddStatus::of_job(detail.job.state);
+    let output = match status {
+        AddStatus::Completed => detail.result.clone(),
+        AddStatus::Failed => detail.job.error.clone(),
+        _ => None,
+    };
+    StatusReport { status, job: Some(detail.job.id.clone()), output, ..StatusReport::default() }
 }
 
 /// Completes the add of a removed job with that job's end. The result is final, so the events are searched only once.
@@ -277,6 +320,9 @@ fn is_in(add: &Add, selected: AddsChip) -> bool {
         AddsChip::Rejected => chip_of(add) == Chip::Rejected,
         AddsChip::DataDiffers => add.is_payload_discarded,
         AddsChip::Replays => false,
+        AddsChip::NotRun | AddsChip::Repeated | AddsChip::Superseded | AddsChip::Blocked => {
+            selected.status_list().is_some_and(|list| add.is_in(list))
+        }
         AddsChip::MayRunTwice => add.trace.previous.as_ref().is_some_and(|previous| previous.may_run_twice()),
         AddsChip::Late => add.is_late() == Some(true),
     }

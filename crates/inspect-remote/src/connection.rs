@@ -138,6 +138,7 @@ impl Connection {
                 Request::QueueAction(action) => {
                     let result = self.change_queues(action, plan).await;
                     self.cache().activity.record_own_change();
+                    self.cache().log.rechecked_at.clear();
                     self.refresh_alerts();
                     result?
                 }
@@ -179,6 +180,9 @@ impl Connection {
                 QueueQuery::Job { id } => Reply::Job(Box::new(details::job::open(self, id).await?)),
                 QueueQuery::JobData { id, part, plain: _ } => Reply::Text(job::data(self, &id, part).await?),
                 QueueQuery::Draft { seq, id } => Reply::Draft(Box::new(ui::adds::draft(self, seq, id).await?)),
+                QueueQuery::ReplayAddsPreview(request) => {
+                    Reply::RecoveryPreview(ui::recovery::preview(self, &request).await?)
+                }
                 QueueQuery::ReplayFlowPreview { seq } => {
                     Reply::ChangePreview(ui::flow_replay::preview(self, seq).await?)
                 }
@@ -229,6 +233,11 @@ impl Connection {
             }
             QueueAction::BulkJobs { action: Action::Return, .. } => {
                 return Err(bad_request("action: must be retry, remove or promote"));
+            }
+            QueueAction::ReplayAdds(request) => {
+                // The plan remains available until changes are allowed.
+                self.backend.check_write(Capability::Replay)?;
+                ui::recovery::apply(self, plan, &request).await?
             }
             QueueAction::ReplayFlow { seq } => ui::flow_replay::apply(self, plan, seq).await?,
             QueueAction::SendAdd(add) => ui::adds::send(self, &add, plan).await?,

@@ -38,6 +38,7 @@ mod origin;
 mod other_libraries;
 mod poller;
 mod queues;
+mod recovery;
 mod refresh_budget;
 mod requeue;
 mod row_source;

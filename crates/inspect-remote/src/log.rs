@@ -1,13 +1,17 @@
 //! The add log of a remote connection. Sequence numbers derive from timestamps, so backfilled adds sort among live ones.
 
 use onceover_backend::record::JobEnd;
-use onceover_backend::{Add, Decision, Job, QueueName};
+use onceover_backend::status::AddStatus;
+use onceover_backend::{Add, Decision, Instant, Job, QueueName};
 use onceover_explain::query::limits::{REMOTE_ADD_BYTES_MAX, REMOTE_ADDS_MAX};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::time::Duration;
 
 /// Sequence numbers per millisecond. Multiplied by a Unix time in ms, this still fits in a JavaScript number.
 const SEQS_PER_MS: u64 = 4_096;
+/// A status that can still change counts as unknown once it is this old.
+const STATUS_AGE_MAX: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Default)]
 pub struct Log {
@@ -19,7 +23,9 @@ pub struct Log {
     last: Option<((u64, bool), u64)>,
     /// The late duplicates, as returned by [`late_entry`].
     late: BTreeSet<[u64; 3]>,
-    /// When the late duplicates of each queue were last read again.
+    /// When each status that can still change was read.
+    status_read_at: HashMap<u64, Instant>,
+    /// When the adds of each queue were last read again.
     pub rechecked_at: BTreeMap<QueueName, i64>,
 }
 
@@ -48,11 +54,13 @@ impl Log {
         }
         self.late.extend(late_entry(seq, &add));
         self.adds.insert(seq, Box::new(add));
+        self.date_status(seq);
         self.seqs.insert(fingerprint, seq);
         while self.adds.len() > REMOTE_ADDS_MAX {
             if let Some((seq, dropped)) = self.adds.pop_first() {
                 late_entry(seq, &dropped).inspect(|entry| _ = self.late.remove(entry));
                 self.seqs.remove(&self::fingerprint(&dropped));
+                self.status_read_at.remove(&seq);
             }
         }
         true
@@ -62,7 +70,9 @@ impl Log {
     pub fn replace(&mut self, add: &Add) -> bool {
         let existing = self.seqs.get(&fingerprint(add)).and_then(|seq| self.adds.get_mut(seq));
         let Some(existing) = existing else { return false };
+        let status = existing.trace.status.take();
         **existing = add.clone();
+        existing.trace.status = status;
         truncate_payload(existing);
         true
     }
@@ -74,6 +84,29 @@ impl Log {
         for entry in Vec::from_iter(self.late.range(range).copied()) {
             self.late.remove(&entry);
             self.adds.entry(entry[2]).and_modify(|add| add.trace.is_late = None);
+        }
+    }
+
+    /// Updates a stored add's status from a newer read.
+    pub fn update_status(&mut self, read: &Add) {
+        let Some(&seq) = self.seqs.get(&fingerprint(read)) else { return };
+        self.adds.entry(seq).and_modify(|add| add.trace.status.clone_from(&read.trace.status));
+        self.date_status(seq);
+    }
+
+    fn date_status(&mut self, seq: u64) {
+        if self.get(seq).is_some_and(|add| !matches!(add.status(), AddStatus::Completed | AddStatus::Unknown)) {
+            self.status_read_at.insert(seq, Instant::now());
+        } else {
+            self.status_read_at.remove(&seq);
+        }
+    }
+
+    /// Forgets the statuses that may have changed since they were read.
+    pub fn expire_statuses(&mut self) {
+        let now = Instant::now();
+        for (seq, _) in self.status_read_at.extract_if(|_, at| now - *at > STATUS_AGE_MAX) {
+            self.adds.entry(seq).and_modify(|add| add.trace.status = None);
         }
     }
 
@@ -150,7 +183,7 @@ pub fn superseded<J: Copy + Eq + Hash>(adds: Vec<(u64, J)>, created: impl Iterat
 
 /// Drops what only the drawer shows, which reads the add again.
 fn truncate_payload(add: &mut Add) {
-    (add.options, add.existing_data, add.links, add.trace.job) = (None, None, None, None);
+    (add.options, add.existing_data, add.trace.job) = (None, None, None);
     if let Some(data) = add.data.as_mut() {
         data.truncate(REMOTE_ADD_BYTES_MAX);
     }

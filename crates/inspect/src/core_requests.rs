@@ -57,6 +57,9 @@ impl Inspector {
             QueueQuery::ReplayFlowPreview { seq } => {
                 Reply::ChangePreview(ui::flow_replay::preview(self.rows()?, seq).await?)
             }
+            QueueQuery::ReplayAddsPreview(request) => {
+                Reply::RecoveryPreview(Box::pin(self.preview_recovery(&request)).await?)
+            }
             QueueQuery::DryRun(new) => Reply::DryRun(Box::new(ui::adds::dry_run(self.rows()?, &new).await?)),
             QueueQuery::CleanPreview(request) => {
                 Reply::CleanPreview(ui::queues::clean_preview(self.rows()?, request).await?)
@@ -121,6 +124,7 @@ impl Inspector {
             QueueAction::ReturnJob { id } => jobs::actions::return_to_waiting(broker, id).await,
             QueueAction::RemoveFlow { id } => ui::flows::remove(rows, plan, id).await,
             QueueAction::RunSchedule(schedule) => ui::run_schedule::apply(rows, plan, schedule).await,
+            QueueAction::ReplayAdds(request) => Box::pin(self.recover(plan, &request)).await,
             QueueAction::ReplayFlow { seq } => ui::flow_replay::apply(rows, plan, seq).await,
             QueueAction::PauseQueue { queue } => ui::queues::set_paused(rows, &queue, true).await,
             QueueAction::ResumeQueue { queue } => ui::queues::set_paused(rows, &queue, false).await,
@@ -159,7 +163,7 @@ impl Inspector {
                 ui::purge::apply(self.rows()?, Action::Obliterate, &queue, plan).await
             }
             BrokerAction::ConfigureQueue(request) => queue_actions::configure(broker, request).await,
-            BrokerAction::ActOnSchedule(request) => schedules::act(broker, request).await,
+            BrokerAction::ActOnSchedule(request) => schedules::delete(broker, request).await,
             BrokerAction::AddWebhook(new) => webhooks::add(broker, new).await,
             BrokerAction::ActOnWebhook(request) => webhooks::act(broker, request).await,
             BrokerAction::UseRule(rule) => rules::change(broker, rule, plan).await,

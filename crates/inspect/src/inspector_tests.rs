@@ -60,7 +60,8 @@ fn add_and_duplicate_are_listed_with_explanations() {
     assert_eq!((&page["newer"], &page["newestSeq"], &page["hidden"]), (&json!(1), &json!(2), &json!(0)));
     assert_eq!(
         page["counts"],
-        json!({ "all": 2, "collapsed": 1, "rejected": 0, "dataDiffers": 1, "mayRunTwice": 0, "late": 0, "replays": 0 })
+        json!({ "all": 2, "collapsed": 1, "rejected": 0, "dataDiffers": 1, "mayRunTwice": 0, "late": 0, "replays": 0,
+            "statuses": { "notRun": 1, "repeated": 0, "superseded": 0 } })
     );
     let filtered = bench.call(json!({ "type": "adds", "limit": 10, "filter": "decision:existing -key:other" }));
     assert_eq!((filtered["rows"].as_array().unwrap().len(), &filtered["hidden"]), (1, &json!(1)));
@@ -163,8 +164,9 @@ fn rejected_adds_report_the_client_error() {
     bench.pull();
     let extended = bench.add(json!({ "extend": true }));
     assert_eq!((&extended["ok"], &extended["code"]), (&json!(false), &json!("rejected")));
-    assert_eq!(extended["message"], "Duplicate unique_key (extended TTL)");
-    assert!(extended["detail"].as_str().unwrap().contains("`extend` reset the key's TTL"));
+    for text in ["Duplicate unique_key (extended TTL)", "`extend` reset the key's TTL"] {
+        assert!(extended["message"].as_str().unwrap().contains(text), "{extended}");
+    }
 }
 
 #[test]

@@ -18,6 +18,7 @@ mod keys;
 mod local_admin;
 mod local_changes;
 mod local_queries;
+mod local_recovery;
 mod query;
 pub mod rest;
 mod server;

@@ -45,8 +45,8 @@ impl Inspector {
             | QueueAction::ReturnJob { ref id }
             | QueueAction::RemoveFlow { ref id }
             | QueueAction::EditJobData { ref id, .. } => self.local_server()?.system_of_job(id).await?,
-            // The broker keeps the alerts of all queues.
-            QueueAction::MuteAlert { .. } | QueueAction::MuteQueue { .. } => Bunqueue,
+            // The broker keeps the alerts and the adds of all queues.
+            QueueAction::MuteAlert { .. } | QueueAction::MuteQueue { .. } | QueueAction::ReplayAdds(_) => Bunqueue,
         };
         self.change_part(system, action, plan).await
     }

@@ -73,6 +73,7 @@ impl Inspector {
             // The broker answers these for all queues.
             QueueQuery::Overview
             | QueueQuery::Alerts
+            | QueueQuery::ReplayAddsPreview(_)
             | QueueQuery::History(_)
             | QueueQuery::Hotspots(_)
             | QueueQuery::Draft { .. }

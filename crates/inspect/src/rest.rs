@@ -87,7 +87,7 @@ pub fn schedules(server: &LocalServer) -> BoxFuture<'_, Result<Vec<Value>>> {
 pub fn explain_adds(core: &CoreView<'_>, page: &mut Value) {
     for row in page["adds"].as_array_mut().into_iter().flatten() {
         let Some(entry) = row["seq"].as_u64().and_then(|seq| core.add_log.get(seq)) else { continue };
-        let add = entry.to_add();
+        let add = core.add_log.with_status(entry).to_add();
         let has_record = row.get("record").is_some();
         if let Some(scripted) = entry.scripted() {
             *row = local_key::queue(&scripted.queue).in_json(add_row(&add));

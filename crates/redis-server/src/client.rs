@@ -46,6 +46,8 @@ pub(crate) struct Client {
     pub(crate) is_authenticated: bool,
     /// The client is Onceover itself, in this process or another.
     pub(crate) is_inspector: bool,
+    /// The entry of the add log that the client's adds replay.
+    pub(crate) replay_of: Option<u64>,
     /// No further request runs. The connection closes when its output is sent.
     pub(crate) is_closing: bool,
     /// The client has locked or unlocked a job.

@@ -150,8 +150,9 @@ impl State {
         client.has_added = true;
         common.database = client.db;
         common.peer = client.identity.as_ref().map(|identity| identity.peer);
+        common.replay_of = client.replay_of;
         if client.is_internal() {
-            common.replay_of = replay_of;
+            common.replay_of = client.replay_of.or(replay_of);
         } else if !client.name.is_empty() {
             common.connection_name = Some(client.name.as_str().into());
         }

@@ -258,6 +258,8 @@ export interface LoggedAdd extends Decision {
   payloadDiscarded?: boolean;
   /** The state that the existing job had when the add arrived, or `gone`. */
   ownerState?: string;
+  /** Whether the payload ran. `not-run` means that it never did, and that nothing newer took its place. */
+  status: 'completed' | 'pending' | 'failed' | 'repeated' | 'superseded' | 'not-run' | 'unknown';
   /** True if the add arrived after its job had started, and no job with its key or ID has started since. */
   late?: boolean;
   /** Which options would have changed the decision, and at what cost. */

@@ -37,6 +37,7 @@ class LoggedAdd(_OptionalAddFields):
     name: str
     client: str
     decision: str
+    status: Literal["completed", "pending", "failed", "repeated", "superseded", "not-run", "unknown"]
     why: str
     jobId: str | None
     deduplicationId: str | None

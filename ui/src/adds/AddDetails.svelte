@@ -4,19 +4,22 @@
   import type { AddRow } from '../bindings/AddRow';
   import Drawer from '../components/Drawer.svelte';
   import DrawerActions from '../components/DrawerActions.svelte';
+  import Payload from '../components/Payload.svelte';
+  import Sentence from '../components/Sentence.svelte';
+  import WordMark from '../components/WordMark.svelte';
   import { removedId } from '../jobs/removed';
   import KeyHistory from '../keys/KeyHistory.svelte';
   import { supports } from '../lib/capabilities';
   import { provideCurrentRow } from '../lib/currentRow.svelte';
   import { Detail } from '../lib/detail.svelte';
-  import { clock, momentTitle } from '../lib/format';
+  import { capitalized, clock, momentTitle } from '../lib/format';
   import { hrefTo, jobLinks } from '../lib/links';
   import { ask, followPulse } from '../lib/live.svelte';
   import { isBullMq } from '../lib/queueId';
   import { joinKey } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
   import { afterToast } from '../lib/toasts.svelte';
-  import { CHIPS } from '../lib/words';
+  import { CHIPS, STATUSES } from '../lib/words';
   import Brief from '../story/Brief.svelte';
   import Fold from '../story/Fold.svelte';
   import InQueue from '../story/InQueue.svelte';
@@ -82,12 +85,24 @@
         : undefined}
     {@const isDiffComplete =
       isCompared && ((hasLog && !isBullMq(row.queue)) || (add.data?.complete && add.ownerData?.complete))}
-    <Outcome tone={toneOf(row)} icon={CHIPS[row.chip].icon} title={outcomeOf(row, add.isReplayed)} testid="adds.why">
+    <Outcome
+      tone={toneOf(row)}
+      icon={row.work?.heading ? STATUSES[row.status ?? 'unknown'].icon : CHIPS[row.chip].icon}
+      title={outcomeOf(row, add.isReplayed)}
+      testid="adds.why"
+    >
       <Brief
         parts={{ 'adds.reason': row.reason, 'adds.late': late?.text, 'adds.since': add.since }}
         fold="adds.moreReason"
         links={linksOf(row)}
       />
+      {#if row.status && row.work}
+        {@const word = STATUSES[row.status]}
+        <p data-testid="adds.status" data-status={row.status}>
+          <WordMark word={{ ...word, text: `${capitalized(word.text)}.` }} />
+          <Sentence text={row.work.text} />
+        </p>
+      {/if}
       {#if isCompared}<AddDiff {add} isComplete={!!isDiffComplete} />{/if}
       <AddWarnings {row} />
     </Outcome>
@@ -97,8 +112,15 @@
       prefer={['replay', 'replayFlow', 'showJob', 'showKey']}
       {row}
       can={add.can}
-      isHighlighted={!add.isReplayed}
+      isHighlighted={!!row.work?.isMissing}
     />
+    {#if add.output}
+      {@const what = row.status === 'failed' ? 'error' : 'result'}
+      <section class="story-section">
+        <div class="story-head"><h3>{capitalized(what)}</h3></div>
+        <Payload text={add.output} what="the {what}" testid="adds.output" />
+      </section>
+    {/if}
     <Prevention
       screen="adds"
       changes={add.advice ? [{ text: add.advice, code: '', trial: add.trial }] : []}

@@ -29,6 +29,7 @@
 </p>
 {#if warning}<p
     class="warning"
+    class:settled={!!row.lost && ['completed', 'pending', 'superseded'].includes(row.status ?? '')}
     class:failed={hasFailed(row)}
     class:compact
     class:wraps={!compact}
@@ -59,6 +60,9 @@
     color: var(--warn);
     font-size: 12px;
     line-height: 18px;
+  }
+  .settled {
+    color: var(--text3);
   }
   .failed {
     color: var(--danger);

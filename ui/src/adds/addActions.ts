@@ -13,6 +13,7 @@ import { go, joinKey, watchPlace } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
 import { connectedSystem } from '../lib/system';
 import { toasts } from '../lib/toasts.svelte';
+import { addsQuery, listedAdds, recovery } from './recovery.svelte';
 
 export const addName = (row: AddRow): string => `add #${row.seq}`;
 
@@ -68,6 +69,13 @@ export const ADD_ACTIONS: RowAction<AddRow>[] = [
       return { can: add.can, current: linkedRow(add) };
     },
     run: replayAdd,
+    bulk: {
+      label: (count) => `Replay ${count}…`,
+      run: (selection) => {
+        const adds = selection.all ? listedAdds() : addsQuery({ seqs: selection.rows.map((row) => row.seq) });
+        recovery.pending = { adds, ondone: () => selection.clear() };
+      },
+    },
   },
   replayFlowAction((row) => row.seq),
   {

@@ -22,11 +22,14 @@ export const hasFailed = (row: AddRow): boolean => row.end?.state === 'failed';
 
 /** Returns a row's sentence, followed by how its job ended. A failure gets a line of its own instead. */
 export function sentenceOf(row: AddRow): string {
-  return row.end && !hasFailed(row) ? `${row.short.replace(/\.?$/, '.')} ${row.end.label}.` : row.short;
+  const end = row.end && !hasFailed(row) ? (row.work?.heading ?? row.end.label) : null;
+  const note = row.status === 'not-run' && row.work?.isThrottled ? 'Throttled on purpose' : end;
+  return note ? `${row.short.replace(/\.?$/, '.')} ${note}.` : row.short;
 }
 
 export function toneOf(row: AddRow): Tone {
   if (hasFailed(row)) return 'danger';
+  if (row.work?.heading) return row.work.isMissing ? 'warn' : 'gray';
   if (row.chip === 'unknown') return 'gray';
   return row.chip === 'created' && row.warn ? 'warn' : (CHIPS[row.chip].color as Tone);
 }
@@ -35,6 +38,7 @@ export function toneOf(row: AddRow): Tone {
 export function outcomeOf(row: AddRow, isReplayed = false): string {
   const decision = capitalized(CHIPS[row.chip].text);
   if (isReplayed) return `${decision}, and later replayed`;
+  if (row.work?.heading) return row.work.heading;
   if (hasFailed(row)) return `${decision}, but the job failed`;
   if (row.facts.some((fact) => fact.kind === 'payloadDiscarded')) return `${decision}, payload discarded`;
   return row.chip === 'returned' || row.chip === 'extended' ? `${decision}, no job created` : decision;

@@ -5,7 +5,7 @@
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Ident from '../components/Ident.svelte';
   import Sentence from '../components/Sentence.svelte';
-  import { offerDiscarded } from '../composer/replay';
+  import { offerBlocked } from '../adds/recovery.svelte';
   import type { Perform } from '../lib/actions';
   import { Detail } from '../lib/detail.svelte';
   import { middle, plural, shortId, visible } from '../lib/format';
@@ -45,7 +45,7 @@
     const result = await send({ type: `${action}Job`, id, plan: shown?.plan }, replay && 'ok');
     // The replay dialog shows any error that follows.
     if (result?.ok) await replay?.(send).finally(close);
-    if (result?.ok && !replay && action === 'remove') void offerDiscarded({ by: 'job', id });
+    if (result?.ok && !replay && action === 'remove') void offerBlocked({ exactly: { by: 'job', id } });
   }
 
   const refresh = () => preview.load(fetchPreview, false);

@@ -1,6 +1,7 @@
 <!-- @component The drawer of a key or job ID: what holds it, how to free it, and its history. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import BlockedAdds from '../adds/BlockedAdds.svelte';
   import type { JobDetail } from '../bindings/JobDetail';
   import CopyButton from '../components/CopyButton.svelte';
   import Drawer from '../components/Drawer.svelte';
@@ -138,6 +139,9 @@
   {#if detail.gone}
     <Outcome tone="gray" icon="unlock" title="Not held" testid="keys.gone">
       <p role="status">This {noun} is no longer held. The next add with this {noun} creates a job.</p>
+      <BlockedAdds selected={{ keys: [[name.queue, name.key]] }} testid="keys.blocked" isHighlighted>
+        {#snippet text(adds)}The {noun} blocked {adds}, and nothing newer has run.{/snippet}
+      </BlockedAdds>
     </Outcome>
   {:else if detail.error}
     <p class="callout tone-danger notice" role="alert">{detail.error}</p>

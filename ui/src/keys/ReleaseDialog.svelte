@@ -6,7 +6,7 @@
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Ident from '../components/Ident.svelte';
   import Sentence from '../components/Sentence.svelte';
-  import { offerDiscarded } from '../composer/replay';
+  import { offerBlocked } from '../adds/recovery.svelte';
   import type { Perform } from '../lib/actions';
   import { middle, visible } from '../lib/format';
   import { queueText } from '../lib/libraries.svelte';
@@ -90,7 +90,7 @@
       return renew();
     }
     if (result?.ok) close();
-    if (result?.ok && !replay) void offerDiscarded({ by: 'key', queue, key });
+    if (result?.ok && !replay) void offerBlocked({ keys: [[queue, key]] });
   }
 
   const close = () => open && onclose();

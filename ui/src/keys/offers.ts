@@ -19,22 +19,28 @@ function known(id: string, label?: string): Offer {
   return label ? { ...action, label } : action;
 }
 
+const NONE_FOUND = {
+  dataDiffers: 'The add with the discarded payload is no longer in the add log.',
+  blocked: 'The add log shows no missing work for this key.',
+};
+type LostChip = keyof typeof NONE_FOUND;
+
 /** Calls `use` with the number of the key's newest add whose payload was discarded. */
-async function withLost(row: KeyRow, use: (seq: number) => unknown) {
+async function withLost(row: KeyRow, chip: LostChip, use: (seq: number) => unknown) {
   const isStillHere = watchPlace();
-  const lost = await newestLost(row);
+  const lost = await newestLost(row, chip);
   if (!isStillHere()) return;
-  if (lost === null) toasts.error('The add with the discarded payload is no longer in the add log.');
+  if (lost === null) toasts.error(NONE_FOUND[chip]);
   else use(lost);
 }
 
 const exactlyThis = (row: KeyRow) => ({ by: 'key', queue: row.queue, key: row.key }) as const;
 
-async function newestLost(row: KeyRow): Promise<number | null> {
+async function newestLost(row: KeyRow, chip: LostChip): Promise<number | null> {
   const query = {
     filter: '',
     exactly: exactlyThis(row),
-    chip: 'dataDiffers',
+    chip,
     after: null,
     limit: 1,
     since: null,
@@ -77,13 +83,14 @@ const RUN_NOW: Offer = { ...ownerAction('promote'), hidden: (row) => row.ownerSt
 const COMPARE: Offer = {
   id: 'compare',
   label: 'Show discarded payload',
-  run: (row) => void withLost(row, (seq) => go('adds', { key: idOf(row), chip: 'dataDiffers', open: String(seq) })),
+  run: (row) =>
+    void withLost(row, 'dataDiffers', (seq) => go('adds', { key: idOf(row), chip: 'dataDiffers', open: String(seq) })),
 };
 const REPLAY_LOST: Offer = {
   id: 'replayLost',
   label: 'Replay…',
   changes: true,
-  run: (row) => void withLost(row, (seq) => replayAdd({ seq })),
+  run: (row) => void withLost(row, 'blocked', (seq) => replayAdd({ seq })),
 };
 const DIAGNOSTICS: Offer = {
   id: 'diagnostics',

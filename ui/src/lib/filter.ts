@@ -125,6 +125,11 @@ export const ADDS_FIELDS: FilterField[] = [
   { name: 'latency', hint: '>10ms' },
   { name: 'replay', hint: 'original add number' },
   { name: 'late', hint: 'arrived after its job started', values: ['true', 'false', 'unknown'] },
+  {
+    name: 'status',
+    hint: 'whether the payload ran',
+    values: ['completed', 'pending', 'failed', 'repeated', 'superseded', 'not-run', 'unknown'],
+  },
 ];
 
 export const KEYS_FIELDS: FilterField[] = [

@@ -1,4 +1,5 @@
 // The vocabulary of chips and states: word, icon and colour of each. Sentences are not here; they come from the broker.
+import type { AddRow } from '../bindings/AddRow';
 import type { Chip } from '../bindings/Chip';
 import type { JobState } from '../bindings/JobState';
 import type { Strategy } from '../bindings/Strategy';
@@ -20,6 +21,16 @@ export const CHIPS: Record<Chip, Word> = {
   moved: { text: 'key transferred', icon: 'move', color: 'accent' },
   held: { text: 'deferred', icon: 'dots', color: 'accent' },
   rejected: { text: 'rejected', icon: 'cross', color: 'danger' },
+  unknown: { text: 'unknown', icon: 'info', color: 'text2' },
+};
+
+export const STATUSES: Record<NonNullable<AddRow['status']>, Word> = {
+  completed: { text: 'completed', icon: 'check', color: 'ok' },
+  pending: { text: 'pending', icon: 'stateWaiting', color: 'text2' },
+  failed: { text: 'failed', icon: 'cross', color: 'danger' },
+  repeated: { text: 'repeated', icon: 'return', color: 'dedup' },
+  superseded: { text: 'superseded', icon: 'swap', color: 'text2' },
+  'not-run': { text: 'not run', icon: 'warn', color: 'warn' },
   unknown: { text: 'unknown', icon: 'info', color: 'text2' },
 };
 

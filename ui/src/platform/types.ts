@@ -40,6 +40,7 @@ import type { ConnectionSaved } from '../bindings/ConnectionSaved';
 import type { CleanPreview } from '../bindings/CleanPreview';
 import type { PlaygroundView } from '../bindings/PlaygroundView';
 import type { QueuesView } from '../bindings/QueuesView';
+import type { RecoveryPreview } from '../bindings/RecoveryPreview';
 import type { ReleasePreview } from '../bindings/ReleasePreview';
 import type { Request } from '../bindings/Request';
 import type { RulePreview } from '../bindings/RulePreview';
@@ -76,6 +77,7 @@ interface Reads {
   jobRecord: JobDetail;
   jobsPreview: JobsPreview;
   removeFlowPreview: ChangePreview;
+  replayAddsPreview: RecoveryPreview;
   replayFlowPreview: ChangePreview;
   runSchedulePreview: ChangePreview;
   flow: FlowView;

@@ -10,6 +10,8 @@
   import DecisionCell from '../adds/DecisionCell.svelte';
   import ElsewhereNote from '../adds/ElsewhereNote.svelte';
   import GroupDetails from '../adds/GroupDetails.svelte';
+  import NotRunNote from '../adds/NotRunNote.svelte';
+  import { listedAdds } from '../adds/recovery.svelte';
   import Icon from '../components/Icon.svelte';
   import Ident from '../components/Ident.svelte';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
@@ -34,7 +36,7 @@
   import { connectedSystem } from '../lib/system';
   import { KEY_WIDTH_MAX, type Column } from '../lib/table';
   import { monoWidth, sentenceWidth, textWidth } from '../lib/textWidth';
-  import { CHIPS } from '../lib/words';
+  import { CHIPS, STATUSES } from '../lib/words';
   import { settings } from '../lib/settings.svelte';
 
   const PAGE_ROWS = 50;
@@ -80,9 +82,10 @@
       wraps: true,
       grow: 1,
     },
+    { id: 'status', label: 'Status', width: 96, drop: 2 },
     { id: 'decision', label: 'Decision type', width: 130, drop: 2, off: true },
     { id: 'job', label: 'Job', width: 84, drop: 3, off: true },
-    { id: 'data', label: 'Payload', width: 190, grow: 1, drop: 5 },
+    { id: 'data', label: 'Payload', width: 130, grow: 1, drop: 5 },
     { id: 'size', label: 'Size', width: 76, align: 'right', drop: 7, off: true },
     { id: 'took', label: 'Latency', width: 76, align: 'right', drop: 8, off: true },
   ];
@@ -112,9 +115,11 @@
     if (rate > GROUP_ABOVE_PER_S) storm = true;
     else if (rate < SINGLE_BELOW_PER_S) storm = false;
   });
-  const grouped = $derived(
-    !within && params.chip !== 'late' && (params.group === '1' || (params.group !== '0' && storm)),
+  /** The adds of a group can differ in their status. */
+  const isByStatus = $derived(
+    ['late', 'notRun', 'repeated', 'superseded'].includes(params.chip ?? '') || /\bstatus:/i.test(params.q ?? ''),
   );
+  const grouped = $derived(!within && !isByStatus && (params.group === '1' || (params.group !== '0' && storm)));
 
   const idOf = (row: AddRow) => (row.group && row.group.count > 1 ? `g${row.group.firstSeq}` : String(row.seq));
 
@@ -126,19 +131,15 @@
   }
 
   function query(after: string | null, limit: number): { type: 'adds' } & AddsQuery {
-    const chip = (params.chip || 'all') as AddsChip;
     const [first] = pager.rows;
     return {
       type: 'adds',
-      filter: listFilter(),
-      exactly: exactlyOf(params),
-      chip,
+      ...listedAdds(),
       after,
       limit,
       since: first ? (first.group?.firstSeq ?? first.seq) : null,
       grouped,
       groupTicks: params.group !== '0',
-      within: within ? Number(within) : null,
     };
   }
 
@@ -147,6 +148,15 @@
   /** Where the day changes: the date, by the `seq` of the day's oldest row. */
   const days = $derived(daysOf(pager.rows, settings.times === 'utc'));
   const counts = $derived(page?.counts);
+  /** These tabs appear only when a link leads to them. */
+  const linkedTabs = $derived([
+    { id: 'repeated', label: 'Repeated', n: counts?.statuses?.repeated },
+    { id: 'superseded', label: 'Superseded', n: counts?.statuses?.superseded },
+    { id: 'dataDiffers', label: 'Payload discarded', n: counts?.dataDiffers },
+    { id: 'late', label: 'Late', n: counts?.late },
+  ]);
+  /** Without payloads, being late is all that a server can show about missing work. */
+  const hasLateTab = $derived(!supports('duplicatePayloads') && !!counts?.late);
 </script>
 
 <ListScreen
@@ -154,7 +164,7 @@
   label="Adds"
   {pager}
   everyMs={0}
-  columns={COLUMNS.filter(({ id }) => id !== 'name' || !params.open)}
+  columns={COLUMNS.filter(({ id }) => (id !== 'name' || !params.open) && (id !== 'status' || params.chip !== 'notRun'))}
   placeholder="Filter by key or queue"
   icon="adds"
   emptyTitle="No adds yet"
@@ -163,13 +173,9 @@
   chips={[
     { id: '', label: 'All', n: counts?.all },
     { id: 'collapsed', label: 'Deduplicated', n: counts?.collapsed },
-    ...(!hasLog
-      ? []
-      : [
-          { id: 'dataDiffers', label: 'Payload discarded', n: counts?.dataDiffers },
-          { id: 'rejected', label: 'Rejected', n: counts?.rejected },
-        ]),
-    ...(counts?.late || params.chip === 'late' ? [{ id: 'late', label: 'Late', n: counts?.late }] : []),
+    ...(supports('duplicatePayloads') ? [{ id: 'notRun', label: 'Not run', n: counts?.statuses?.notRun }] : []),
+    ...linkedTabs.filter(({ id }) => id === params.chip || (id === 'late' && hasLateTab)),
+    ...(hasLog ? [{ id: 'rejected', label: 'Rejected', n: counts?.rejected }] : []),
     ...(counts?.replays || params.chip === 'replays' ? [{ id: 'replays', label: 'Replays', n: counts?.replays }] : []),
     ...(counts?.mayRunTwice || params.chip === 'mayRunTwice'
       ? [{ id: 'mayRunTwice', label: 'May run twice', n: counts?.mayRunTwice }]
@@ -184,6 +190,7 @@
     'data-seq': row.seq,
     'data-key': row.idKind === 'none' || row.idKind === 'unknown' ? undefined : row.idText,
     'data-decision': row.decision ?? 'unknown',
+    'data-status': row.status,
     'data-owner': row.jobId ?? undefined,
     'data-queue': row.queue,
   })}
@@ -266,13 +273,21 @@
     {:else if column === 'queue'}<span class:t3={isOrdinary(row)}><QueueName id={row.queue} /></span>
     {:else if column === 'name'}<span class:t3={isOrdinary(row)} title={visible(row.name)}>{visible(row.name)}</span>
     {:else if column === 'decision'}<WordMark word={CHIPS[row.chip]} />
+    {:else if column === 'status'}{#if row.status}<WordMark
+          word={STATUSES[row.status]}
+          quiet={!row.work?.isMissing}
+        />{/if}
     {:else if column === 'job'}{#if row.jobId}<Ident text={row.jobId} id room={width} />{/if}
     {:else if column === 'size'}<span class="t2">{bytes(row.sizeBytes)}</span>
     {:else if column === 'took'}<span class="t2">{took(row.tookUs)}</span>
     {:else if column === 'data'}<code class="t3" title={row.dataPreview}>{row.dataPreview}</code>
     {/if}
   {/snippet}
-  {#snippet notes()}<ElsewhereNote />{/snippet}
+  {#snippet notes()}<ElsewhereNote /><NotRunNote
+      chip={params.chip ?? ''}
+      counts={counts?.statuses}
+      total={page?.total ?? 0}
+    />{/snippet}
   {#snippet nothing()}
     {@const overview = live.overview}
     {#if !hasLog}

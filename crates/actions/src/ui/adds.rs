@@ -83,7 +83,7 @@ pub async fn plan(source: &dyn DetailSource, add: &NewAdd) -> Result<Result<(Pla
         Ok((backend.plan_request(&AddRequest { queue: target.queue, ..base }, &edits).await?, target.exists))
     };
     match planned.await {
-        Err(Error { field, message, kind: ErrorKind::InvalidInput | ErrorKind::Forbidden }) => {
+        Err(Error { field, message, kind: ErrorKind::InvalidInput | ErrorKind::Forbidden | ErrorKind::TooLarge }) => {
             Ok(Err(Invalid { field: field.map(str::to_owned), message }))
         }
         planned => Ok(Ok(planned?)),
@@ -92,6 +92,9 @@ pub async fn plan(source: &dyn DetailSource, add: &NewAdd) -> Result<Result<(Pla
 
 /// Returns [`DryRun::plan`]. An open form predicts again and again, so its plans are not stored.
 fn plan_id(prediction: &Prediction) -> String {
+    if prediction.losses.is_empty() {
+        return "none".to_owned();
+    }
     format!("{:016x}", BuildHasherDefault::<DefaultHasher>::default().hash_one(prediction.loss_versions()))
 }
 
@@ -111,7 +114,7 @@ pub async fn dry_run(source: &dyn DetailSource, add: &NewAdd) -> Result<DryRun, 
         now: snapshot.now,
         decision,
         chip: chip(decision),
-        warn: warnings.twin.is_some() || record.is_some_and(decision::warns),
+        warn: warnings.twin.is_some() || warnings.older.is_some() || record.is_some_and(decision::warns),
         why: decision::predicted_sentences(prediction),
         headline: Some(decision::predicted_headline(prediction).to_owned()),
         reason: decision::predicted_reason(prediction),
@@ -119,7 +122,7 @@ pub async fn dry_run(source: &dyn DetailSource, add: &NewAdd) -> Result<DryRun, 
         data_bytes: Some(data_bytes(&plan.request)),
         warning: joined(warnings.all()),
         plan: Some(plan_id(prediction)),
-        notes: Vec::from_iter(warnings.note),
+        notes: warnings.redundant.into_iter().chain(warnings.note).collect(),
         ..DryRun::default()
     };
     if source.backend().system() == System::Onceover {

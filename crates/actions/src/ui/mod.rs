@@ -10,6 +10,7 @@ pub mod key_preview;
 pub mod keys;
 pub mod purge;
 pub mod queues;
+pub mod recovery;
 pub mod run_schedule;
 mod source;
 

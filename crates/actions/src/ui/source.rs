@@ -18,6 +18,7 @@ pub struct Plans {
     pub(super) flows: PlanStore<Plan<RemoveFlow>>,
     pub(super) drafts: PlanStore<OriginalAdd>,
     pub(super) flow_replays: PlanStore<Plan<ReplayFlow>>,
+    pub(super) recoveries: PlanStore<crate::recovery::Recovery>,
     pub(super) schedule_runs: PlanStore<Plan<AddJob>>,
     pub(super) cleanups: PlanStore<CleanPlan>,
     pub(super) purges: PlanStore<Plan<PurgeQueue>>,

@@ -53,6 +53,8 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
         && let Some(entry) = matching.next_if(|entry| adds.is_empty() || bytes + size(entry) <= DATA_BYTES_MAX)
     {
         bytes += size(entry);
+        let is_single = range.end.saturating_sub(range.start) == 1;
+        let entry = &if is_single { core.add_log.with_output(entry) } else { core.add_log.with_status(entry) };
         let mut row = row(entry, core.add_log.explainer);
         if has_records {
             row["record"] = json!(entry.recorded_job());
@@ -114,6 +116,7 @@ impl CoreView<'_> {
             is_in_flow: add.is_in_flow(),
             batch: *bulk,
             created_id,
+            status: Some(Box::new(self.add_log.status_report(entry.seq))),
             job_created_at: job.map(|job| job.created_at.0),
             is_edited_later: entry.record.as_ref().is_some_and(|record| record.edited_data.is_some()),
         })
@@ -137,14 +140,9 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
         "deduplicationId": entry.key(),
         "customId": entry.custom_id(),
         "dataBytes": entry.data_bytes,
+        "status": entry.status.as_ref().map(|report| report.status),
+        "trace": entry.trace(),
     });
-    if entry.has_identity()
-        || entry.scripted().is_some()
-        || entry.record.is_some()
-        || entry.decided().is_some_and(|record| record.add.is_in_flow())
-    {
-        row["trace"] = json!(entry.trace());
-    }
     if entry.is_late == Some(true) {
         row["late"] = true.into();
     }

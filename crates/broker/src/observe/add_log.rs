@@ -31,7 +31,7 @@ pub struct AddLog {
     pub(super) keyed: Ring,
     newest_seq: u64,
     /// How many sequence numbers were used for another database, or before the log was cleared.
-    seq_offset: u64,
+    pub(super) seq_offset: u64,
     rate: Rate,
     /// Oldest first.
     pub(super) gaps: Vec<LogGap>,
@@ -46,6 +46,8 @@ pub struct AddLog {
     /// Indexed by `DecisionCode`.
     totals: [u64; DecisionCode::ALL.len()],
     pub(crate) explainer: Option<Explainer>,
+    /// Queries update this while they read the log.
+    pub(super) statuses: parking_lot::Mutex<super::status::StatusIndex>,
 }
 
 /// Merges two iterators that are both in descending order of `seq`.
@@ -285,6 +287,7 @@ impl AddLog {
             is_late,
             job: None,
             record: None,
+            status: None,
             saved: Saved::Never,
             weight: 0,
         };

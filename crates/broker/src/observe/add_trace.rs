@@ -72,6 +72,7 @@ impl AddEntry {
         let runs = self.record.as_ref().map(|record| record.ended_runs(ready_at)).unwrap_or_default();
         AddTrace {
             is_late: self.is_late,
+            status: self.status.clone(),
             late_edit_at: self.late_edit().map(|edit| edit.at),
             job: self.job.clone(),
             previous,
@@ -115,19 +116,6 @@ impl AddEntry {
             trace: self.trace(),
             ..Add::new(queue, self.at().0, self.seq.to_string(), code)
         }
-    }
-}
-
-impl AddLog {
-    /// Returns whether a replay of this add has created a job.
-    #[must_use]
-    pub fn is_replayed(&self, seq: u64) -> bool {
-        let replay_of = |entry: &AddEntry| match &entry.add {
-            LoggedAdd::Decided(record) => record.replay_of,
-            LoggedAdd::Scripted(add) => add.replay_of,
-            LoggedAdd::Invalid(_) => None,
-        };
-        self.after(seq).any(|entry| replay_of(entry) == Some(seq) && entry.to_add().is_created())
     }
 }
 
@@ -211,7 +199,7 @@ fn scripted_trace(add: &ScriptedAdd) -> AddTrace {
     }
 }
 
-fn is_dropped(code: Code) -> bool {
+pub(super) fn is_dropped(code: Code) -> bool {
     matches!(
         code,
         Code::ExistingKey

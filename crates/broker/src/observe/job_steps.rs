@@ -109,6 +109,7 @@ impl AddLog {
         let event = kind.map(|kind| JobEvent { at: at.0, after: self.newest_seq(), kind });
         let ring = if location.is_keyed { &mut self.keyed } else { &mut self.plain };
         ring.record_step(location.seq, at.0, step, event);
+        self.statuses.get_mut().touch(location.seq);
         self.changes += 1;
         self.evict();
     }

@@ -32,6 +32,7 @@ pub mod sample_jobs;
 pub(crate) mod saved_add_log;
 pub mod scripted;
 mod scripted_index;
+mod status;
 mod stored_entry;
 pub(crate) mod stored_jobs;
 mod ticks;

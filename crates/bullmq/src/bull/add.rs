@@ -49,7 +49,12 @@ fn with_timestamp(options: &str, timestamp: i64) -> Option<String> {
 }
 
 /// Adds a job. Bull saves the time of the add among the options, so only that option changes.
-pub async fn add(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>) -> Result<AddResult, Error> {
+pub async fn add(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    job: &StoredJob<'_>,
+    original: Option<u64>,
+) -> Result<AddResult, Error> {
     let now = crate::now(conn).await?;
     let stored = with_timestamp(job.options, now).ok_or_else(foreign_options)?;
     let options: Json = stored.parse().unwrap_or_default();
@@ -61,7 +66,8 @@ pub async fn add(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>) ->
     let ttl = loose_number(&options["debounce"]["ttl"]).filter(|ttl| *ttl >= 1.0).map(|ttl| (ttl as u64).to_string());
     let (now, push, ttl) = (now.to_string(), if is_lifo { "RPUSH" } else { "LPUSH" }, ttl.unwrap_or_default());
     let args = [id.as_str(), job.name, job.data, &stored, &now, &delay, &priority, push, job.key, &ttl];
-    let response = script::run(conn, keyspace, include_str!("scripts/add.lua"), &args).await?;
+    let source = script::source(include_str!("scripts/add.lua"));
+    let response = crate::script::run_add(conn, &source, &[keyspace.key("")], &args, original).await?;
     let [decision, id] = [0, 1].map(|index| list(&response).get(index).and_then(text).unwrap_or_default());
     if decision == "collision" {
         return Err(collision(&id));

@@ -7,13 +7,16 @@ use redis::Value;
 
 /// Runs a script after the shared functions, at most once.
 pub async fn run(conn: &Connection, keyspace: &Keyspace, script: &str, args: &[&str]) -> Result<Value, Error> {
-    let source = [
+    crate::script::run(conn, &source(script), &[keyspace.key("")], args).await
+}
+
+pub fn source(script: &str) -> String {
+    [
         include_str!("../scripts/access.lua"),
         include_str!("../scripts/job_fields.lua"),
         include_str!("../scripts/unchanged.lua"),
         include_str!("scripts/shared.lua"),
         script,
     ]
-    .concat();
-    crate::script::run(conn, &source, &[keyspace.key("")], args).await
+    .concat()
 }

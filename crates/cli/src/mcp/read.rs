@@ -148,7 +148,7 @@ impl McpServer {
 
     #[tool(
         title = "Show recent adds and their decisions",
-        description = "Lists recent adds, newest first, and explains each decision, such as created, deduplicated, replaced or rejected.",
+        description = "Lists recent adds, newest first, and explains each decision, such as created, deduplicated, replaced or rejected. Each status says whether the payload ran; filter by status:not-run to find missing work.",
         annotations(read_only_hint = true)
     )]
     async fn list_adds(&self, Parameters(args): Parameters<AddsArgs>) -> Response {

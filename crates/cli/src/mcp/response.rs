@@ -169,7 +169,7 @@ pub fn key(key: &Key) -> String {
 
 pub fn add(add: &Add) -> String {
     let end = add.trace.end.as_deref().map(|end| format!(" {}", end_sentence(end))).unwrap_or_default();
-    explained_add(add, &(full_sentence(add) + &end))
+    explained_add(add, &format!("{}{end} Status: {}.", full_sentence(add), add.status().as_str()))
 }
 
 pub fn explained_add(add: &Add, why: &str) -> String {

@@ -66,6 +66,7 @@ pub fn original_of_logged(seq: u64, logged: LoggedRequest) -> OriginalAdd {
     };
     let mut original = push.into_original();
     original.request.seq = Some(seq);
+    original.request.status = logged.status;
     OriginalAdd {
         refusal: original.refusal.or(logged.is_in_flow.then_some(Refusal::InFlow)),
         has_payload: !logged.is_truncated,

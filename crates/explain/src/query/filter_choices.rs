@@ -2,6 +2,7 @@
 
 use crate::query::filter::{Choices, Kind};
 use crate::text::words::decision_names;
+use onceover_backend::status::AddStatus;
 use onceover_engine::model::key::DecisionCode;
 
 pub const STATE: Kind = Kind::Choice(Choices {
@@ -22,6 +23,8 @@ pub const DECISION: Kind = Kind::Choice(Choices {
     listed: &["created", "deduplicated", "extended", "replaced", "transferred", "deferred", "rejected"],
     others: || DecisionCode::ALL.into_iter().flat_map(decision_names).chain(["unknown"]).collect(),
 });
+
+pub const STATUS: Kind = Kind::Choice(Choices { listed: &AddStatus::NAMES, others: Vec::new });
 
 pub const LATE: Kind = Kind::Choice(Choices { listed: &["true", "false", "unknown"], others: || vec!["yes", "no"] });
 

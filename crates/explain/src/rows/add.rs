@@ -1,15 +1,17 @@
 //! Filters and displays adds, for the local broker and for connections.
 
 use crate::api::request::{AddsQuery, ExactMatch};
-use crate::api::view::{AddRow, ApiError, Chip, IdKind};
+use crate::api::view::{AddRow, ApiError, Chip, IdKind, WorkView};
 use crate::payload::Needle;
 use crate::query::filter::{Fields, Filter, Kind, Row};
 use crate::query::filter_choices;
 use crate::rows::values::{Data, Id, Predicate, Queue, any_has_word};
 use crate::text::decision::Explanation;
-use crate::text::words;
+use crate::text::{status, words};
 use onceover_backend::explain_rejection;
+use onceover_backend::status::{AddStatus, Cause, StatusReport};
 use onceover_engine::model::key::DecisionCode;
+use std::collections::{HashMap, HashSet};
 
 /// A field that the add log can be filtered by.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -20,6 +22,7 @@ pub enum Field {
     Name,
     Decision,
     Late,
+    Status,
     Client,
     Size,
     Latency,
@@ -47,6 +50,7 @@ pub const FIELDS: Fields<Field> = &[
     ("time", Kind::Timestamp, Field::Added),
     ("added", Kind::Timestamp, Field::Added),
     ("late", filter_choices::LATE, Field::Late),
+    ("status", filter_choices::STATUS, Field::Status),
 ];
 
 /// Builds the filter from a query's filter text and exact match. The chip is applied separately.
@@ -57,6 +61,48 @@ pub fn build_filter(query: &AddsQuery) -> Result<Filter<Field>, ApiError> {
         Some(ExactMatch::Job { id }) => filter.with_exact(Field::Id, id),
         None => filter,
     })
+}
+
+/// The numbers and keys to which a query is restricted.
+pub struct Restriction {
+    seqs: Option<HashSet<u64>>,
+    keys_by_queue: Option<HashMap<String, HashSet<String>>>,
+}
+
+impl Restriction {
+    pub fn of(query: &AddsQuery) -> Restriction {
+        let mut keys: HashMap<String, HashSet<String>> = HashMap::new();
+        for (queue, key) in query.keys.iter().flatten() {
+            keys.entry(queue.clone()).or_default().insert(key.clone());
+        }
+        Restriction {
+            seqs: query.seqs.as_ref().map(|seqs| seqs.iter().copied().collect()),
+            keys_by_queue: query.keys.is_some().then_some(keys),
+        }
+    }
+
+    pub fn is_none(&self) -> bool {
+        self.seqs.is_none() && self.keys_by_queue.is_none()
+    }
+
+    pub fn accepts<C>(&self, add: &AddFacts<'_, C>) -> bool {
+        let has_key = |keys: &HashSet<String>| {
+            add.key.is_some_and(|key| keys.contains(key))
+                || add.requested_id.is_some_and(|id| keys.contains(&id.to_string()))
+        };
+        let queue = add.queue.map_or("", |queue| queue.display);
+        self.seqs.as_ref().is_none_or(|seqs| seqs.contains(&add.seq))
+            && self.keys_by_queue.as_ref().is_none_or(|queues| queues.get(queue).is_some_and(has_key))
+    }
+}
+
+pub fn work_view(report: &StatusReport) -> WorkView {
+    WorkView {
+        text: status::sentence(report),
+        heading: status::heading(report),
+        is_missing: report.is_missing,
+        is_throttled: report.cause == Some(Cause::Throttled),
+    }
 }
 
 /// Explains an add that was rejected with `error` before it reached the engine.
@@ -89,6 +135,8 @@ pub struct AddFacts<'a, C> {
     /// `None` if the decision is unknown.
     pub decision: Option<DecisionCode>,
     pub is_late: Option<bool>,
+    /// `None` if the server did not report it.
+    pub status: Option<AddStatus>,
     /// Returns the sender's label, which is formatted only on demand.
     pub client: C,
     pub data: Option<Data<'a>>,
@@ -128,6 +176,7 @@ impl<C: Fn() -> Option<String>> AddFacts<'_, C> {
             size_bytes: self.data_bytes.unwrap_or(0),
             took_us: self.latency_us.unwrap_or(0),
             replay_of: self.replay_of,
+            status: self.status,
             ..AddRow::default()
         }
     }
@@ -148,6 +197,7 @@ impl<C: Fn() -> Option<String>> Row<Field> for AddFacts<'_, C> {
                 Some(code) => words::decision_names(code).any(is),
                 None => is("unknown"),
             },
+            Field::Status => is(self.status.unwrap_or_default().as_str()),
             Field::Late => match self.is_late {
                 Some(true) => is("true") || is("yes"),
                 Some(false) => is("false") || is("no"),
@@ -168,7 +218,14 @@ impl<C: Fn() -> Option<String>> Row<Field> for AddFacts<'_, C> {
             Field::Latency => self.latency_us? / 1_000,
             Field::Replay => self.replay_of?,
             Field::Run => self.run?,
-            Field::Queue | Field::Key | Field::Name | Field::Id | Field::Decision | Field::Late | Field::Client => {
+            Field::Queue
+            | Field::Key
+            | Field::Name
+            | Field::Id
+            | Field::Decision
+            | Field::Late
+            | Field::Client
+            | Field::Status => {
                 return None;
             }
         };
@@ -188,6 +245,7 @@ impl<C: Fn() -> Option<String>> Row<Field> for AddFacts<'_, C> {
     fn is_partial(&self, field: Option<Field>) -> bool {
         match field {
             None => self.data.is_some_and(Data::is_partial),
+            Some(Field::Status) => self.status.is_none(),
             Some(Field::Late) => self.is_late.is_none(),
             Some(Field::Size) => self.data_bytes.is_none(),
             Some(Field::Client) => (self.client)().is_none(),

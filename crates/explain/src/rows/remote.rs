@@ -10,7 +10,7 @@ use crate::text::decision::{logged_remote_sentence, short_remote_sentence, trace
 use crate::text::record::end_view;
 use crate::text::words::decision_code;
 use onceover_backend::scripted::is_uuid;
-use onceover_backend::{Add, Content, Decision, Job, JobState, Key, KeyKind as BackendKind, Owner};
+use onceover_backend::{Add, Content, Job, JobState, Key, KeyKind as BackendKind, Owner};
 use onceover_engine::model::key::DecisionCode;
 
 /// The alerts that can be derived from what a server reports.
@@ -73,17 +73,17 @@ pub fn key_facts<'a>(
 }
 
 pub fn add_facts<'a>(seq: u64, add: &'a Add, queue: Queue<'a>, now: i64) -> AddFacts<'a, impl Fn() -> Option<String>> {
-    let duplicate_id = add.job.as_ref().filter(|_| add.decision == Decision::ExistingJobId);
     AddFacts {
         seq,
         at: add.at,
         queue: Some(queue),
         name: add.name.as_deref(),
         key: add.key.as_deref(),
-        requested_id: add.requested_id.as_ref().or(duplicate_id).or(add.unused_id.as_ref()).map(|id| Id::Text(id)),
+        requested_id: add.custom_id().map(Id::Text),
         job: add.job.as_ref().map(|id| Id::Remote { queue, id }),
         decision: decision_code(&add.decision),
         is_late: add.is_late(),
+        status: add.trace.status.as_ref().map(|report| report.status),
         client: || add.client.clone(),
         data: add.data.as_ref().map(Data::Json),
         data_bytes: add.data_bytes.or_else(|| add.data.as_ref()?.bytes()),
@@ -123,5 +123,6 @@ pub fn add_row<C: Fn() -> Option<String>>(facts: &AddFacts<'_, C>, add: &Add) ->
     } else {
         row
     };
-    AddRow { facts: notes, warn, end: add.trace.end.as_deref().map(end_view), ..row }
+    let work = add.trace.status.as_deref().map(add::work_view);
+    AddRow { facts: notes, warn, work, end: add.trace.end.as_deref().map(end_view), ..row }
 }

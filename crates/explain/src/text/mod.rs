@@ -6,7 +6,6 @@ pub mod decision;
 pub mod diagnosis;
 pub mod duration;
 pub mod fold;
-pub mod job_names;
 pub mod key;
 pub mod notes;
 pub mod options;
@@ -17,6 +16,7 @@ pub mod record;
 pub mod rule;
 pub mod schedule;
 pub mod shell;
+pub mod status;
 mod versions;
 pub mod words;
 

@@ -6,7 +6,7 @@ use onceover_actions::queues::clean_change;
 use onceover_activity::{Change, Ending, Outcome, Verb, quoted};
 use onceover_connect::ServerUrl;
 use onceover_explain::api::request::{
-    BrokerAction, ConnectionRequest, JobSelection, KeyRef, QueueAction, Request, ScheduleVerb, WebhookVerb,
+    BrokerAction, ConnectionRequest, JobSelection, KeyRef, QueueAction, Request, WebhookVerb,
 };
 use onceover_explain::api::view::{Action, ApiError, ApiErrorCode, DataChoice, RefusalCode, Reply, SettingChange};
 use onceover_explain::rows::values::split_qualified_id;
@@ -48,6 +48,7 @@ fn queue_action(action: &QueueAction, is_remote: bool) -> Option<Change> {
             (None, Some(seq)) => Change::replay_logged(Some(&add.queue), seq),
             (None, None) => Change::add(&add.queue),
         },
+        QueueAction::ReplayAdds(_) => Change::replay_many(None),
         QueueAction::ReplayFlow { seq } => {
             Change::new(Verb::new("replay", "Replay", "Replayed"), format!("the flow of add #{seq}"))
                 .with_target(seq)
@@ -129,11 +130,7 @@ fn broker_action(action: &BrokerAction) -> Option<Change> {
             Change::named(verb, "group", &at.group).in_queue(&*at.queue)
         }
         BrokerAction::ActOnSchedule(schedule) => {
-            let (imperative, past) = match schedule.act {
-                ScheduleVerb::Run => ("Run", "Ran"),
-                ScheduleVerb::Delete => ("Delete", "Deleted"),
-            };
-            Change::named(Verb::new("schedule", imperative, past), "schedule", &schedule.name)
+            Change::named(Verb::new("schedule", "Delete", "Deleted"), "schedule", &schedule.name)
                 .in_queue(schedule.queue.as_deref())
         }
         BrokerAction::AddWebhook(new) => {

@@ -8,7 +8,7 @@ use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::view::{AddRow, BulkPosition, Chip, FactKind, IdKind};
 use onceover_explain::payload;
-use onceover_explain::rows::add::{AddFacts, explain_invalid_add};
+use onceover_explain::rows::add::{AddFacts, explain_invalid_add, work_view};
 use onceover_explain::rows::remote::add_row;
 use onceover_explain::rows::values::{Data, Id, Queue};
 use onceover_explain::text::record::end_view;
@@ -37,6 +37,7 @@ pub fn facts<'a>(
         job: record.and_then(|record| record.decision.job.as_ref()).map(Id::Local),
         decision: entry.code(),
         is_late: entry.is_late,
+        status: entry.status.as_ref().map(|report| report.status),
         client: || Some(entry.client_label()),
         data: record.and_then(|record| record.add.data.as_deref()).map(|data| Data::Packed(data, budget)),
         data_bytes: Some(entry.data_bytes as u64),
@@ -101,6 +102,7 @@ pub fn row(entry: &AddEntry) -> AddRow {
         id_kind: if row.id_kind == IdKind::Key && record.add.spec.dedup.from_hash { IdKind::Hash } else { row.id_kind },
         warn,
         facts: notes,
+        work: entry.status.as_deref().map(work_view),
         bulk: record.bulk.filter(|(_, total)| *total > 1).map(|(index, total)| BulkPosition { index, total }),
         fault: entry.fault().map(|fault| fault.as_str().to_owned()),
         end: entry.record.as_ref().and_then(|record| record.end()).as_ref().map(end_view),

@@ -6,8 +6,9 @@
 
 use crate::adds::lost;
 use crate::adds::row::{facts, short_row};
-use crate::query::core_access::run_search;
+use crate::query::core_access::{read_core, run_search};
 use crate::server::combine::join_notes;
+use onceover_backend::status::StatusList;
 use onceover_broker::observe::add_log::{AddEntry, AddLog, Category, Group};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::Generation;
@@ -15,22 +16,47 @@ use onceover_engine::model::job_spec::Payload;
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::request::{AddsChip, AddsQuery};
 use onceover_explain::api::result::bad_request;
-use onceover_explain::api::view::{AddCounts, AddGroup, AddRow, AddsPage, ApiError};
+use onceover_explain::api::view::{AddCounts, AddGroup, AddRow, AddsPage, ApiError, StatusCounts};
 use onceover_explain::query::filter::Filter;
 use onceover_explain::query::limits::{LOG_STEP_MAX, PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
-use onceover_explain::rows::add::{Field, build_filter};
+use onceover_explain::rows::add::{Field, Restriction, build_filter};
 use onceover_explain::text::record::{flushes_note, gaps_note};
 use onceover_explain::text::words::count;
 use std::cell::Cell;
 use std::collections::HashMap;
 
+/// Above this many adds per second, a list has statuses only if it selects by them, because updating them would slow down clients.
+const STATUS_RATE_MAX: f64 = 2_000.0;
+
 /// Returns a page of the log. The page is partial if the search exceeds `SEARCH_TIME_MAX`.
 pub async fn page(broker: &BrokerHandle, query: &AddsQuery) -> Result<AddsPage, ApiError> {
-    let step = |search: Search, core: &CoreView<'_>| search.step(core).load_owner_data(core);
+    let step = |search: Search, core: &CoreView<'_>| search.step(core).load_statuses(core).load_owner_data(core);
     Ok(run_search(broker, Search::new(parse_query(query)?), step, Search::is_done).await?.into_page())
 }
 
+/// Returns every matching entry with its status, newest first.
+pub async fn all(broker: &BrokerHandle, query: &AddsQuery) -> Result<Vec<AddEntry>, ApiError> {
+    let query = ParsedQuery {
+        after: None,
+        limit: usize::MAX,
+        grouped: false,
+        groups_ticks: false,
+        needs_statuses: true,
+        ..parse_query(query)?
+    };
+    let mut search = Search::new(query);
+    loop {
+        search = read_core(broker, move |core| search.step(core).load_statuses(core)).await?;
+        if search.is_done() {
+            return Ok(search.into_entries().0);
+        }
+    }
+}
+
 pub struct ParsedQuery {
+    restriction: Restriction,
+    list: Option<StatusList>,
+    needs_statuses: bool,
     filter: Filter<Field>,
     mark: Option<Category>,
     /// Selects late duplicates. They have no index, because an add stops being late.
@@ -71,15 +97,21 @@ impl Cursor {
 pub fn parse_query(query: &AddsQuery) -> Result<ParsedQuery, ApiError> {
     let invalid = || bad_request("after: invalid cursor for this list");
     let after = query.after.as_deref().map(|after| Cursor::parse(after).ok_or_else(invalid)).transpose()?;
+    let filter = build_filter(query)?;
+    let list = query.chip.status_list();
+    let needs_statuses = list.is_some() || filter.uses(Field::Status);
     Ok(ParsedQuery {
-        filter: build_filter(query)?,
+        restriction: Restriction::of(query),
+        list,
+        needs_statuses,
+        filter,
         mark: chip_mark(query.chip),
         only_late: query.chip == AddsChip::Late,
         after,
         limit: (query.limit as usize).min(PAGE_ROWS_MAX),
         since: query.since,
-        // A group can have both late duplicates and others.
-        grouped: query.grouped && query.chip != AddsChip::Late && query.within.is_none(),
+        // The adds of a group can differ in their status, and in whether they are late.
+        grouped: query.grouped && !needs_statuses && query.chip != AddsChip::Late && query.within.is_none(),
         within: query.within,
         groups_ticks: query.group_ticks,
     })
@@ -87,7 +119,12 @@ pub fn parse_query(query: &AddsQuery) -> Result<ParsedQuery, ApiError> {
 
 fn chip_mark(chip: AddsChip) -> Option<Category> {
     match chip {
-        AddsChip::All | AddsChip::Late => None,
+        AddsChip::All
+        | AddsChip::Late
+        | AddsChip::NotRun
+        | AddsChip::Repeated
+        | AddsChip::Superseded
+        | AddsChip::Blocked => None,
         AddsChip::Collapsed => Some(Category::Deduplicated),
         AddsChip::Rejected => Some(Category::Rejected),
         AddsChip::DataDiffers => Some(Category::DataDiffers),
@@ -141,13 +178,30 @@ impl Search {
             self.scan_groups(core, &mut results);
         } else if let Some(group) = self.query.within {
             self.scan_within_group(core, &mut results, group);
-        } else if self.query.filter.is_empty() && !self.query.only_late {
+        } else if self.query.filter.is_empty() && self.query.restriction.is_none() && !self.query.only_late {
             results.fill_unfiltered(core.add_log, &self.query);
             self.below = None;
         } else {
             self.scan(core, &mut results);
         }
         self.results = Some(results);
+        self
+    }
+
+    /// Counts the statuses, and gives each new entry its own. Runs on the core thread.
+    fn load_statuses(mut self, core: &CoreView<'_>) -> Search {
+        let log = core.add_log;
+        let is_wanted = self.query.needs_statuses || log.per_second(core.now) <= STATUS_RATE_MAX;
+        let Some(results) = self.results.as_mut().filter(|_| is_wanted) else { return self };
+        let count = |list| log.count_listed(list, 0) as u64;
+        results.counts.statuses = Some(StatusCounts {
+            not_run: count(StatusList::NotRun),
+            repeated: count(StatusList::Repeated),
+            superseded: count(StatusList::Superseded),
+        });
+        for entry in results.entries.iter_mut().rev().take_while(|entry| entry.status.is_none()) {
+            entry.status = Some(Box::new(log.status_report(entry.seq)));
+        }
         self
     }
 
@@ -176,7 +230,11 @@ impl Search {
         let budget = Cell::new(SEARCH_BYTES_MAX);
         let from = self.query.after.map_or(u64::MAX, |after| after.seq);
         let below = self.below.take().unwrap_or(from);
-        for (index, entry) in core.add_log.before(below).enumerate() {
+        let entries: Box<dyn Iterator<Item = &AddEntry>> = match self.query.list {
+            Some(list) => Box::new(core.add_log.listed_before(list, below)),
+            None => Box::new(core.add_log.before(below)),
+        };
+        for (index, entry) in entries.enumerate() {
             if index == LOG_STEP_MAX || budget.get() == 0 {
                 self.below = Some(entry.seq + 1);
                 return;
@@ -226,8 +284,11 @@ impl Search {
     }
 
     fn accepts(&self, core: &CoreView<'_>, entry: &AddEntry, budget: &Cell<usize>) -> bool {
-        let row = facts(entry, core.now, Some(budget), |name| core.engine.lists_queue(name));
+        let mut row = facts(entry, core.now, Some(budget), |name| core.engine.lists_queue(name));
+        row.status = self.query.needs_statuses.then(|| core.add_log.status(entry.seq));
         self.query.mark.is_none_or(|mark| entry.is_in(mark))
+            && self.query.restriction.accepts(&row)
+            && self.query.list.is_none_or(|list| core.add_log.is_listed(list, entry.seq))
             && (!self.query.only_late || entry.is_late == Some(true))
             && self.query.filter.accepts(&row)
     }
@@ -305,6 +366,7 @@ impl Results {
                 replays: marked(Category::Replay),
                 may_run_twice: marked(Category::MayRunTwice),
                 late: core.add_log.late_count() as u64,
+                statuses: None,
             },
             ..Results::default()
         }
@@ -314,6 +376,13 @@ impl Results {
     fn fill_unfiltered(&mut self, activity: &AddLog, query: &ParsedQuery) {
         let after = query.after.map_or(u64::MAX, |after| after.seq);
         let since = query.since.unwrap_or(u64::MAX);
+        if let Some(list) = query.list {
+            self.matched = activity.count_listed(list, 0) as u64;
+            self.newer = activity.count_listed(list, since) as u64;
+            let mut listed = activity.listed_before(list, after);
+            self.entries.extend(listed.by_ref().take(query.limit).cloned());
+            return self.set_next_cursor(listed.next().is_some());
+        }
         if query.mark.is_none() && query.groups_ticks && activity.older_ticks() > 0 {
             return self.fill_with_grouped_ticks(activity, query);
         }

@@ -22,7 +22,12 @@ use onceover_explain::text::words::backend_state;
 pub async fn open(broker: &BrokerHandle, seq: u64) -> Result<OpenedAdd, ApiError> {
     let found = read_core(broker, move |core| {
         let entry = core.add_log.get(seq)?;
-        Some((entry.clone(), full_payload(core, entry), lost::owner_data(core, entry), present(core, entry)))
+        Some((
+            core.add_log.with_output(entry),
+            full_payload(core, entry),
+            lost::owner_data(core, entry),
+            present(core, entry),
+        ))
     });
     let (entry, data, owner_data, present) = found.await?.ok_or_else(|| add_not_found(seq))?;
     let record = entry.decided();
@@ -60,7 +65,6 @@ fn present(core: &CoreView<'_>, entry: &AddEntry) -> Present {
         is_id_reused: job.is_none()
             && record.and_then(|record| engine.job_by_id(record.decision.job.as_ref()?)).is_some(),
         is_paused: job.and_then(|job| engine.settings_of(&job.spec.queue)).is_some_and(|settings| settings.paused),
-        is_replayed: core.add_log.is_replayed(entry.seq),
         stuck: held.filter(Key::is_stuck),
         key_end: match freed.filter(|freed| Some(freed.owner) == generation).map(|freed| freed.by) {
             Some(FreedBy::TtlExpired) => KeyChange::Expired,

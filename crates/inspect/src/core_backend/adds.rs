@@ -47,6 +47,12 @@ impl Pages<Add> for PastAdds {
     }
 }
 
+pub async fn load(broker: &BrokerHandle, add: &Add) -> Result<Option<Add>> {
+    let Ok(seq) = add.id.parse() else { return Ok(None) };
+    let entry = read(broker, move |core| core.add_log.get(seq).map(|entry| core.add_log.with_status(entry))).await?;
+    Ok(entry.filter(|entry| entry.queue() == Some(&add.queue.name)).as_ref().map(describe))
+}
+
 pub fn describe(entry: &AddEntry) -> Add {
     let explanation = match &entry.add {
         LoggedAdd::Decided(record) => logged_sentence(record),

@@ -127,6 +127,10 @@ impl Backend for CoreBackend {
         .await
     }
 
+    async fn load_add(&self, add: &Add) -> Result<Option<Add>> {
+        adds::load(&self.0, add).await
+    }
+
     fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {
         match mode {
             AddsMode::Past => Box::new(adds::PastAdds::new(self.0.clone(), queue)),
@@ -210,8 +214,8 @@ impl Writer for CoreBackend {
         requests::rebuild(&self.0, job).await
     }
 
-    async fn schedule_template(&self, _queue: &QueueName, id: &str) -> Result<OriginalAdd> {
-        Ok(requests::template(&self.0, id).await?.1)
+    async fn schedule_template(&self, queue: &QueueName, id: &str) -> Result<OriginalAdd> {
+        Ok(requests::template(&self.0, queue, id).await?.1)
     }
 
     async fn prepare_add(&self, base: &AddRequest, edits: &AddEdits) -> Result<PreparedAdd> {

@@ -31,10 +31,14 @@ impl<'a> RedisLists<'a> {
     /// Part of the log cannot be read.
     pub async fn adds(&self) -> Result<Vec<Value>> {
         let named = self.named_queues().await;
-        let entries = self
-            .server
-            .broker()
-            .view(|core| Vec::from_iter(core.add_log.after(0).filter(|entry| entry.scripted().is_some()).cloned()));
+        let entries = self.server.broker().view(|core| {
+            Vec::from_iter(
+                core.add_log
+                    .after(0)
+                    .filter(|entry| entry.scripted().is_some())
+                    .map(|entry| core.add_log.with_status(entry)),
+            )
+        });
         let entries = entries.await.map_err(|error| Error::new(ErrorKind::Other, error.to_string()))?;
         let is_wanted = |entry: &&AddEntry| {
             named.as_ref().is_none_or(|queues| queues.iter().any(|queue| entry.queue() == Some(&queue.local_id())))
@@ -172,6 +176,7 @@ pub(crate) fn add_row(add: &Add) -> Value {
         "deduplicationId": add.key,
         "customId": options["jobId"],
         "decision": add.decision.as_str(),
+        "status": add.status(),
         "why": remote_sentence(add),
         "jobId": add.job,
     });

@@ -30,6 +30,11 @@ pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
     if is(args[1], "timestamps") && state.client().is_internal() {
         return super::timestamps::run(state, &args[2..]);
     }
+    if is(args[1], "replay") {
+        let [seq] = args[2..] else { return Err(Error::arity("onceover|replay")) };
+        state.client().replay_of = u64::try_from(number::integer(seq)?).ok().filter(|seq| *seq > 0);
+        return Ok(Reply::Integer(1));
+    }
     if !is(args[1], "adds") {
         return Err(subcommand_error(state, "onceover", args, &["adds"]));
     }
@@ -51,7 +56,9 @@ pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
     let count = usize::try_from(number::integer(count)?).map_err(|_| Error::NOT_INTEGER)?;
     let (queue, start) =
         (queue.map(|queue| local_id(database, queue)), number::integer(start)?.try_into().unwrap_or(0));
-    let request = PageRequest { database, queue, is_ascending, start, count, job };
+    // The local server follows new adds only to count them.
+    let has_statuses = !(state.client().is_internal() && is_ascending && count > 1);
+    let request = PageRequest { database, queue, is_ascending, start, count, job, has_statuses };
     state
         .observer
         .as_ref()

@@ -20,6 +20,7 @@ pub struct PageRequest {
     pub(crate) is_ascending: bool,
     pub(crate) start: u64,
     pub(crate) count: usize,
+    pub(crate) has_statuses: bool,
     /// Selects only the add that created the queue's job with this ID and timestamp.
     pub(crate) job: Option<(String, i64)>,
 }
@@ -45,7 +46,7 @@ impl PageRequest {
 
     fn select(&self, log: &AddLog) -> Vec<AddEntry> {
         if let Some((queue, (id, timestamp))) = self.queue.as_ref().zip(self.job.as_ref()) {
-            return Vec::from_iter(log.confirmed_creator(queue, id, *timestamp).cloned());
+            return Vec::from_iter(log.confirmed_creator(queue, id, *timestamp).map(|entry| log.with_status(entry)));
         }
         let entries: &mut dyn Iterator<Item = &AddEntry> =
             if self.is_ascending { &mut log.after(self.start) } else { &mut log.before(self.start) };
@@ -55,7 +56,11 @@ impl PageRequest {
         let wanted = entries.filter_map(|entry| Some((entry, entry.scripted().filter(is_wanted)?.bytes())));
         let (mut page, mut page_bytes) = (Vec::new(), 0);
         for (entry, bytes) in wanted.take(self.count.min(PAGE_ADDS_MAX)) {
-            page.push(entry.clone());
+            page.push(match self.count {
+                1 => log.with_output(entry),
+                _ if self.has_statuses => log.with_status(entry),
+                _ => entry.clone(),
+            });
             page_bytes += bytes;
             if page_bytes > PAGE_BYTES {
                 break;

@@ -42,7 +42,11 @@ impl Template {
     /// Makes a template from a frame and its add. Returns `None` if the add's options depend on a variable, or are unusual.
     pub fn of(frame: &[u8], fields: &Fields<'_>, add: &Add) -> Option<Template> {
         // Without a `name` field, the name comes from the payload.
-        if add.notes.is_some() || add.spec.rare.is_some() || fields.raw("name").is_none() {
+        if add.notes.is_some()
+            || add.spec.rare.is_some()
+            || fields.raw("name").is_none()
+            || fields.raw("replayOf").is_some()
+        {
             return None;
         }
         let text = |name| fields.raw(name).filter(|raw| matches!(raw.value(), Value::Str([_, ..])));

@@ -1,9 +1,12 @@
 //! Builds the drawer of an add, with what has happened to its job and its key since.
 
 use crate::ui::details::DetailSource;
+use crate::ui::details::job_values::text;
+use onceover_backend::status::Cause;
 use onceover_backend::{Add, Backend, BoxFuture, Capability, Decision, ErrorKind, JobState, Key, KeyKind, StuckReason};
 use onceover_engine::model::key::DecisionCode;
 use onceover_explain::api::view::{Action, ActionStatus, AddDetail, AddRow, ApiError, Fact, KeySnapshot, Named, Text};
+use onceover_explain::rows::add::work_view;
 use onceover_explain::text::decision::{Deferral, KeyChange, Since, advice, advised_trial};
 use onceover_explain::text::key::stuck_cause;
 use onceover_explain::text::words::decision_code;
@@ -34,7 +37,6 @@ pub struct Present {
     pub initial_state: Option<JobState>,
     pub is_id_reused: bool,
     pub is_paused: bool,
-    pub is_replayed: bool,
     /// The add's key or job ID, if the job still holds it and it is stuck.
     pub stuck: Option<Key>,
     /// How the key ended, in case it is free.
@@ -51,11 +53,15 @@ pub fn open(source: &dyn DetailSource, seq: u64) -> BoxFuture<'_, Result<AddDeta
         can.push(ActionStatus::new(Action::Replay, source.backend().replay_refusal(&replayed).await));
         can.extend(crate::ui::flow_replay::status(&add.trace));
         let is_job_gone = add.job.is_some() && present.state == JobState::Gone;
-        let is_replayed = present.is_replayed;
+        let report = add.trace.status.as_deref().cloned().unwrap_or_default();
+        row.status = Some(report.status);
+        row.work = Some(work_view(&report));
+        // The status says what took the place of a replaced job.
+        let is_replaced = report.cause == Some(Cause::Replaced) && report.newer.is_some() && add.is_created();
         let mut since = None;
         if let Some(key) = &present.stuck {
             warn_of_stuck(&mut row, key);
-        } else if let Some(job) = &add.job {
+        } else if let Some(job) = add.job.as_ref().filter(|_| !is_replaced) {
             let changes = Since {
                 state: Some(present.state),
                 earlier_state: if add.is_created() { present.initial_state } else { add.existing_state },
@@ -72,7 +78,8 @@ pub fn open(source: &dyn DetailSource, seq: u64) -> BoxFuture<'_, Result<AddDeta
             now: source.snapshot().now,
             since,
             is_job_gone,
-            is_replayed,
+            is_replayed: report.replay.is_some() && report.replay != add.seq(),
+            output: report.output.as_ref().filter(|output| !matches!(output.text(), Some("" | "null"))).map(text),
             steps: vec![row.why.clone()],
             row,
             asked: values.options,

@@ -5,8 +5,8 @@
 use super::{
     AddsQuery, CleanRequest, ConnectionDraft, ExportRequest, GroupPause, HistoryQuery, HotspotsQuery, JobPart,
     JobSelection, JobsQuery, KeyHistoryQuery, KeyRef, KeySelection, KeyTtl, KeysQuery, LimitChange, NewAdd, NewWebhook,
-    OpenConnection, PlaygroundAction, QueueRef, RecentConnection, ScheduleAct, ScheduleRef, SchedulesQuery, SetRule,
-    StartRun, WebhookAct, WhatIfQuery,
+    OpenConnection, PlaygroundAction, QueueRef, RecentConnection, ReplayAdds, ScheduleAct, ScheduleRef, SchedulesQuery,
+    SetRule, StartRun, WebhookAct, WhatIfQuery,
 };
 use crate::api::scenario::RuleSet;
 use crate::api::view::{Action, AlertCause, ConfigureQueue, ServerFields, SettingChange};
@@ -87,6 +87,8 @@ pub enum QueueQuery {
     },
     /// Returns the `ChangePreview` of a `replayFlow`.
     ReplayFlowPreview { seq: u64 },
+    /// Returns the `RecoveryPreview` of a `replayAdds`.
+    ReplayAddsPreview(ReplayAdds),
     /// Returns a `DryRun`: the decision that this add would get now.
     DryRun(Box<NewAdd>),
     /// Returns a `CleanPreview`.
@@ -140,6 +142,8 @@ pub enum QueueAction {
     ReplayFlow {
         seq: u64,
     },
+    /// Replays one of the selected adds for each key or job ID.
+    ReplayAdds(Box<ReplayAdds>),
     /// Sends an add or a replay, which is decided like a client's. With a `DryRun`'s plan, it deletes exactly what that named.
     SendAdd(Box<NewAdd>),
     /// Replaces the payload of a job. `generation` and `dataMark` must match the current `JobDetail`.

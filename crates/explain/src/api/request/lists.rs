@@ -3,6 +3,7 @@
 //! In every query, `filter` is the text of the filter box, `after` is the previous page's `next`, and `limit` is at most 200.
 
 use crate::api::view::JobState;
+use onceover_backend::status::StatusList;
 use serde::{Deserialize, Serialize};
 
 /// Selects one key or job by its exact name. A filter is case-insensitive and treats some characters specially.
@@ -34,6 +35,25 @@ pub struct AddsQuery {
     pub group_ticks: bool,
     /// Lists only the adds of this group.
     pub within: Option<u64>,
+    /// Lists only the adds with these numbers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub seqs: Option<Vec<u64>>,
+    /// Lists only the adds with one of these queue IDs and keys or custom job IDs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub keys: Option<Vec<(String, String)>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct ReplayAdds {
+    /// Selects all matching adds, whatever its page.
+    pub adds: AddsQuery,
+    /// Sends the oldest add of each key instead of the newest.
+    #[serde(default)]
+    pub oldest_first: bool,
 }
 
 /// The quick filters of the Adds screen.
@@ -53,6 +73,23 @@ pub enum AddsChip {
     MayRunTwice,
     /// Duplicates that arrived after their job had started, and that no job has followed.
     Late,
+    NotRun,
+    Repeated,
+    Superseded,
+    /// Adds whose work is missing because a key or job ID dropped them.
+    Blocked,
+}
+
+impl AddsChip {
+    pub fn status_list(self) -> Option<StatusList> {
+        match self {
+            AddsChip::NotRun => Some(StatusList::NotRun),
+            AddsChip::Repeated => Some(StatusList::Repeated),
+            AddsChip::Superseded => Some(StatusList::Superseded),
+            AddsChip::Blocked => Some(StatusList::Blocked),
+            _ => None,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]

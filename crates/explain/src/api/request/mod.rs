@@ -28,7 +28,7 @@ pub use history::{HistoryPeriod, HistoryQuery, HotspotsQuery};
 pub use limits::{GroupPause, LimitChange, QueueRef};
 pub use lists::{
     AddsChip, AddsQuery, ExactMatch, JobSelection, JobsQuery, JobsSort, KeyRef, KeySelection, KeyTtl, KeysChip,
-    KeysQuery, KeysSort, RemovedJobs, SeenTtl,
+    KeysQuery, KeysSort, RemovedJobs, ReplayAdds, SeenTtl,
 };
 pub use rules::{RuleOptions, SetRule, WhatIfQuery};
 pub use schedules::{ScheduleAct, ScheduleRef, ScheduleVerb, SchedulesQuery, SchedulesSort};

@@ -1,5 +1,6 @@
 //! Views of the add log, which has one entry for each add that reached the broker.
 
+use onceover_backend::status::AddStatus;
 use onceover_engine::model::key::DecisionCode;
 use serde::{Deserialize, Serialize};
 
@@ -46,6 +47,59 @@ pub struct AddCounts {
     pub replays: u64,
     pub may_run_twice: u64,
     pub late: u64,
+    /// Absent while adds arrive too fast, unless the query selects by status.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub statuses: Option<StatusCounts>,
+}
+
+#[derive(Debug, Clone, Copy, Default, Eq, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct StatusCounts {
+    pub not_run: u64,
+    pub repeated: u64,
+    pub superseded: u64,
+}
+
+/// What follows from an add's status.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct WorkView {
+    /// Explains the status.
+    pub text: String,
+    /// Replaces the decision as the add's heading.
+    pub heading: Option<String>,
+    /// Whether a replay is advisable.
+    pub is_missing: bool,
+    /// Whether a key's TTL dropped the add on purpose.
+    pub is_throttled: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct RecoveryPreview {
+    /// The number of adds that will be sent.
+    pub total: u64,
+    pub summary: Vec<String>,
+    pub warnings: Vec<String>,
+    /// Whether a key has more than one of the selected adds.
+    pub has_others: bool,
+    pub sample: Vec<RecoveryRow>,
+    pub plan: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct RecoveryRow {
+    pub seq: u64,
+    pub queue: String,
+    /// The key, the job ID, or else the job name.
+    pub key: String,
+    pub data_preview: String,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -101,6 +155,19 @@ pub struct AddRow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub end: Option<AddEnd>,
+    /// Set in an `AddDetail`, and in an `AddsPage` that counts statuses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(
+        test,
+        ts(
+            optional,
+            type = r#""completed" | "pending" | "failed" | "repeated" | "superseded" | "not-run" | "unknown""#
+        )
+    )]
+    pub status: Option<AddStatus>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub work: Option<WorkView>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -186,10 +253,14 @@ pub struct AddDetail {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub is_job_gone: bool,
-    /// Whether a replay of this add has created a job. Only the local broker records this.
+    /// Whether a replay of this add has completed or is pending. Only a broker records this.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(test, ts(as = "Option<_>", optional))]
     pub is_replayed: bool,
+    /// The result of a completed add's job, or the error of a failed one's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub output: Option<Text>,
 }
 
 /// The state of a key at one point in time.

@@ -31,7 +31,10 @@ use crate::api::scenario::Scenario;
 use serde::{Deserialize, Serialize};
 
 pub use activity::{ActivityPage, ActivityRow};
-pub use adds::{AddCounts, AddDetail, AddEnd, AddGroup, AddRow, AddsPage, BulkPosition, IdKind, KeySnapshot};
+pub use adds::{
+    AddCounts, AddDetail, AddEnd, AddGroup, AddRow, AddsPage, BulkPosition, IdKind, KeySnapshot, RecoveryPreview,
+    RecoveryRow, StatusCounts, WorkView,
+};
 pub use alerts::{
     ActiveAlert, Alert, AlertCause, AlertEnd, AlertFix, AlertFixAction, AlertKind, AlertSummary, AlertedQueue,
     AlertsView, MutedCause, MutedQueue, PastAlert, UndetectedAlert,
@@ -111,6 +114,7 @@ pub enum Reply {
     Settings(Box<SettingsView>),
     JobsPreview(JobsPreview),
     ChangePreview(ChangePreview),
+    RecoveryPreview(RecoveryPreview),
     KeysPreview(KeysPreview),
     Attention(KeyAlertsView),
     RulePreview(RulePreview),
@@ -208,7 +212,7 @@ pub struct ActionResult {
     pub ending: Option<onceover_backend::activity::Ending>,
     /// The counts of a bulk action, unless `message` says more than they do.
     #[serde(skip)]
-    pub summary: Option<crate::changes::summary::BulkSummary>,
+    pub summary: Option<crate::api::bulk::BulkSummary>,
     pub revision: u64,
 }
 

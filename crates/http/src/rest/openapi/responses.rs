@@ -79,7 +79,7 @@ pub fn schemas() -> Value {
         "deduplicationId": nullable("string"), "customId": nullable("string"), "jobId": nullable("string"),
         "decision": string, "why": string, "data": {}, "ignored": list(&string), "payloadDiscarded": boolean,
         "fault": { "enum": Fault::ALL }, "queueId": string, "ownerState": string, "late": boolean, "advice": string,
-        "end": { "type": "object" }, "overwrittenData": {}, "record": { "type": "object" },
+        "end": { "type": "object" }, "overwrittenData": {}, "status": string, "record": { "type": "object" },
     });
     let keys = json!({
         "keys": list(&schema("Key")), "total": integer, "next": { "type": ["integer", "string", "null"] }, "now": integer,
