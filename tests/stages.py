@@ -163,6 +163,7 @@ EXTENDED = [
     Stage("plan-effects", "Previews cover rules, other jobs with the same key, and reused job IDs",
           files("conformance", "reused_ids rule_plans twins") + files("attach", "plan_dialogs")),
     Stage("previews", "Previews name every effect that random programs show, and keep their promises", ["previews"]),
+    Stage("agreement", "The UI, a connection, commands, MCP and REST report the same facts about random programs", ["agreement"]),
     Stage("verdicts", "The checks pass random programs whose work finishes, fail the others, and print fixes that work", ["verdicts"]),
     Stage("redis-cases", "The conformance cases pass on BullMQ queues that --redis-port stores", files("conformance", "redis_port")),
     Stage("local-actions", "Replay, drain, obliterate and the other actions on local BullMQ and Bull queues",

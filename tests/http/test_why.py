@@ -1,19 +1,13 @@
-"""`GET /queues/:queue/why/:key` gives the answer of `onceoverd why --json`."""
-import json
-import subprocess
+"""`GET /queues/:queue/why/:key` in special cases. tests/agreement compares it with the other front ends."""
 from urllib.parse import quote
 
-from kit.assertions import PATIENCE_S, contains, same
-from kit.broker import Broker, program
+from kit.assertions import contains, same
+from kit.broker import Broker
 from kit.rest import Client
 
 
 def why(broker, queue, text):
-    """Returns the answer, which must be the same over HTTP and on the command line."""
-    answer = Client(broker).good("GET", f"/queues/{queue}/why/{quote(text, safe='')}")
-    command = [program(), "why", "--port", str(broker.port), "--queue", queue, "--json", text]
-    same(answer, {"ok": True, **json.loads(subprocess.run(command, env={}, capture_output=True, check=True, timeout=PATIENCE_S).stdout)})
-    return answer
+    return Client(broker).good("GET", f"/queues/{queue}/why/{quote(text, safe='')}")
 
 
 def test_key_and_job_id(broker):

@@ -102,7 +102,7 @@ def check_metrics(broker):
         same(series(f"bunqueue_queue_jobs_{name}"), zero | Counter(queue for queue, found in JOBS if found == state))
 
 
-def check_mcp_and_verdicts(broker):
+def check_mcp(broker):
     with Mcp("mcp", "--port", str(broker.port)) as mcp:
         adds, keys, jobs, queues = (mcp.call(f"list_{name}")[1] for name in ("adds", "keys", "jobs", "queues"))
         worded = [(queue, "Created" if code == "created" else "Deduplicated") for queue, code in ADDS]
@@ -110,11 +110,6 @@ def check_mcp_and_verdicts(broker):
         same(sorted((queue, key, stuck == "true") for key, queue, stuck in re.findall(r"^(\S+) in (\S+) .*stuck: (\w+)", keys, re.M)), KEYS)
         same(sorted((queue, state) for state, queue in re.findall(r"\((\w+)\) in (\S+),", jobs)), JOBS)
         same(sorted(re.findall(r"^(\S+): ", queues, re.M)), QUEUES)
-        for queue, key, stuck in KEYS:
-            shown, *_ = broker.rpc({"type": "why", "queue": queue, "key": key})["answers"]
-            answers = [shown, *rows(broker, f"why --queue {queue} {key}"), api(broker).good("GET", f"/queues/{queue}/why/{key}")]
-            same(pick(answers, "blocked", "stuck", "title"), [(queue, True, stuck, shown["title"])] * 3)
-            contains(mcp.call("explain_key", queue=queue, key=key)[1], shown["title"])
 
 
 def check_front_ends(broker):
@@ -129,7 +124,7 @@ def check_front_ends(broker):
             paged(broker, "/jobs", "jobs", "cursor", system="all", limit=limit),
             api(broker).good("GET", "/queues?system=all")["queues"],
         )
-    check_mcp_and_verdicts(broker)
+    check_mcp(broker)
     check_metrics(broker)
 
 

@@ -56,7 +56,7 @@ RULES = [
     ("crates/sim/src/* fuzz/src/* fuzz/tests/* fuzz/corpus/*", "simulations rustdoc"),
     ("crates/bench/src/*", "instructions rustdoc"),
     ("crates/explain/src/*",
-     f"{RUST} cli http one-server browser redis-server sentences reasons conformance attach-checks attach-verdicts previews check"),
+     f"{RUST} cli http one-server browser redis-server sentences reasons conformance attach-checks attach-verdicts previews agreement check"),
     ("src-tauri/src/*", f"{RUST} window desktop ends maintenance install"),
 
     ("packaging/npm/src/*", "types npm"),
