@@ -165,6 +165,7 @@ EXTENDED = [
     Stage("previews", "Previews name every effect that random programs show, and keep their promises", ["previews"]),
     Stage("agreement", "The UI, a connection, commands, MCP and REST report the same facts about random programs", ["agreement"]),
     Stage("verdicts", "The checks pass random programs whose work finishes, fail the others, and print fixes that work", ["verdicts"]),
+    Stage("status", "Each add's status matches what workers received, and missing work is recovered once", ["status"]),
     Stage("redis-cases", "The conformance cases pass on BullMQ queues that --redis-port stores", files("conformance", "redis_port")),
     Stage("local-actions", "Replay, drain, obliterate and the other actions on local BullMQ and Bull queues",
           files("redis_server", "actions replay replay_requests")),

@@ -291,4 +291,4 @@ async function openQueue(name, scenario, port) {
   return driver;
 }
 
-module.exports = { ATTEMPTS, KEY_TTL, TIGHT, attemptsOf, openQueue };
+module.exports = { ATTEMPTS, KEY_TTL, TIGHT, Wire, attemptsOf, openQueue };
