@@ -119,6 +119,29 @@ function hasStarvedKey({ adds, scenario }) {
   });
 }
 
+function keepsTicking({ scenario, tickTimes }) {
+  const ticks = tickTimes.filter(at => at <= CHECK_AT);
+  const isRecent = ticks.some(at => at >= CHECK_AT - IN_TIME) && scenario.mishap !== 'delayed jobs deleted';
+  return !scenario.schedule || ticks.length >= scenario.scheduleLimit || isRecent;
+}
+
+/** Returns whether work was completing at the time of the check, with nothing left behind for long. */
+function isGettingDone(world, queue, keys) {
+  const { scenario, before } = world;
+  const mishap = world.mishapAt <= CHECK_AT - IN_TIME ? scenario.mishap : 'none';
+  const hasVictim = /hangs|loses locks/.test(mishap) || (mishap in ENDINGS && Boolean(scenario.identity));
+  const isInLine = scenario.order === 'fifo' || before.open.every(({ readyAt }) => readyAt >= CHECK_AT - IN_TIME);
+  const isMoving = hasCompleted(world, IN_TIME) && (queue.truth === 'healthy' || (isInLine && !hasVictim));
+  const isOnTime = findUndone(world, IN_TIME).length === 0 && (!scenario.schedule || mishap === 'none');
+  // During a long run or a limit's pause, nothing tells a restart from a crash.
+  const isQuickRestart = scenario.mishap === 'restarts' && scenario.takes <= MINUTE && !['rate', 'tight limiter'].includes(scenario.limit);
+  const isServed = before.hasWorker && (scenario.registers || scenario.library !== 'bunqueue' || scenario.mishap !== 'stops fetching');
+  const hasWorker = isServed || isQuickRestart || queue.truth === 'healthy' || (before.open.length === 0 && !scenario.schedule);
+  const mayHoldIds = keys.truth !== 'healthy' || (scenario.identity === 'jobId' && scenario.removeOnComplete === 5);
+  const hasBlockedAdd = mayHoldIds && world.adds.some(add => !add.job && add.at <= CHECK_AT);
+  return (isMoving || isOnTime || scenario.reportsProgress) && hasWorker && keepsTicking(world) && !hasBlockedAdd;
+}
+
 /** Judges `check`, which must report a queue whose work does not get done, and pass one whose work does. */
 function judgeWork(world) {
   const { scenario, before, completions } = world;
@@ -131,19 +154,15 @@ function judgeWork(world) {
   if (keys.truth === 'stuck') return { ...stuck, warning: 'unverified-job-id' };
   if (queue.truth === 'stuck') return { ...stuck, codes: queue.codes };
   const isLate = world.mishapAt <= CHECK_AT - PATIENCE;
-  const undone = findUndone(world, PATIENCE).filter(job => job.backoff < IN_TIME && !job.blockedAt);
-  const hasStopped = isLate && undone.length > 0 && !completions.some(at => at > CHECK_AT - PATIENCE);
+  const undone = findUndone(world, PATIENCE).filter(job => !job.blockedAt);
+  // A few jobs in a long backoff are merely not due.
+  const isAskedFor = undone.some(job => job.backoff < IN_TIME || job.attempts === 0 || job.finishedAt <= CHECK_AT - PATIENCE) || undone.length > 4;
+  const hasStopped = isLate && isAskedFor && !completions.some(at => at > CHECK_AT - PATIENCE);
   if (scenario.mishap === 'paused') return hasStopped ? { ...stuck, warning: 'long-pause' } : { truth: 'healthy', codes: [0, ...doubt] };
   if (hasStopped && (isOdd || scenario.mishap === 'loses locks')) return { ...stuck, warning: 'no-completions' };
   const isKeyOnly = scenario.identity === 'debounce' || (scenario.mishap === 'one job retries forever' && scenario.identity !== 'key with TTL');
   if (isKeyOnly && isLate && scenario.backoff < IN_TIME && hasStarvedKey(world)) return stuck;
-  const mayLoseTicks = scenario.schedule && (scenario.order !== 'fifo' || scenario.mishap.includes('deleted') || (isLate && !hasCompleted(world, IN_TIME)));
-  const isOnTime = findUndone(world, IN_TIME).length === 0;
-  const hasVictim = isLate && scenario.mishap !== 'none' && !scenario.mishap.includes('deleted');
-  const isMoving = hasCompleted(world, IN_TIME) && (queue.truth === 'healthy' || (scenario.order === 'fifo' && !hasVictim));
-  const hasWorker = before.hasWorker || queue.truth === 'healthy' || (before.open.length === 0 && !scenario.schedule);
-  const hasBlockedAdd = keys.truth !== 'healthy' && world.adds.some(add => !add.job && add.at <= CHECK_AT);
-  if ((isOnTime || isMoving || scenario.reportsProgress) && hasWorker && !mayLoseTicks && !hasBlockedAdd) return { truth: 'healthy', codes: [0, ...doubt] };
+  if (isGettingDone(world, queue, keys)) return { truth: 'healthy', codes: [0, ...doubt] };
   return { truth: 'unclear', codes: [0, 1, 3] };
 }
 
