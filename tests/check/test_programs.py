@@ -56,6 +56,7 @@ def test_findings(place):
             contains(said, "IDs of completed jobs were not checked")
         outage = onceoverd("check", address, "--queue", "bug-all-fail", "--max-wait", "1ms")[1]
         contains(outage, "error: no-completions", "6 runs failed with", "service unavailable")
+        contains(onceoverd("check", address, "--queue", "bug-retrying-copies", "--max-wait", "1ms")[1], "error: no-completions", "3 runs failed")
         with Mcp("mcp", address) as mcp:
             contains(mcp.call("check")[1], *(row["fix"] for row in rows))
         until("the Alerts panel has the same list", lambda: alerts(place) == {row[:3] for row in expected})

@@ -168,6 +168,10 @@ impl Backend for Labeled {
         self.list(self.inner.queues())
     }
 
+    async fn rejection(&self) -> Result<Option<String>> {
+        self.inner.rejection().await
+    }
+
     async fn runs(&self, queue: &Queue, now: i64) -> Result<RunHistory> {
         let name = crate::QueueIdentity::parse(&queue.name.name).name;
         self.inner.runs(&Queue { name, ..queue.clone() }, now).await

@@ -51,17 +51,21 @@ pub async fn read(conn: &Connection, keyspace: &Keyspace, queue: &Queue, now: i6
         let delayed = newest(conn, &keyspace.key("delayed"), JOBS_READ_MAX, i64::MIN).await?;
         ids.extend(delayed.into_iter().map(|(_, id)| id));
     }
-    let jobs = read_jobs(conn, keyspace, ids).await?;
-    explain(&mut history, &jobs, has_events);
+    let mut jobs = read_jobs(conn, keyspace, ids, &["failedReason", "opts"]).await?;
     let keeps_completed =
         |job: &Record| job.text("opts").and_then(|json| json.parse().ok()).is_some_and(|options| is_retained(&options));
+    let has_unfinished = queue.counts.iter().any(|(state, count)| state.is_unfinished() && *count > 0);
     if !jobs.is_empty() && jobs.values().all(keeps_completed) {
         history.unrecorded_until = None;
-    } else if !has_events && !history.runs.is_empty() {
-        let counter = number(&conn.query_one(cmd("GET").arg(keyspace.key("id"))).await?).unwrap_or(i64::MAX);
-        let started = counter.saturating_sub_unsigned(queue.waiting() + queue.count(JobState::Active));
-        history.unrecorded_until = start_of_unbroken_ids(&history.runs, started).or(history.unrecorded_until);
+    } else if !has_events && (has_unfinished || !jobs.is_empty()) {
+        let unbroken = read_unbroken_ids(conn, keyspace).await?;
+        let added_at =
+            unbroken.iter().filter(|(_, job)| has_failed(job)).filter_map(|(_, job)| amount(job, "timestamp"));
+        history.unrecorded_until = added_at.min().or(history.unrecorded_until);
+        history.is_truncated |= unbroken.len() >= FAILED_SAMPLES;
+        jobs.extend(unbroken);
     }
+    explain(&mut history, &jobs, has_events);
     Ok(history)
 }
 
@@ -78,11 +82,12 @@ async fn read_jobs(
     conn: &Connection,
     keyspace: &Keyspace,
     ids: Vec<String>,
+    values: &[&'static str],
 ) -> Result<BTreeMap<String, Record>, Error> {
     let hashes: Vec<String> = ids.iter().map(|id| keyspace.key(id)).collect();
     let selection = Selection {
         short: &["stalledCounter", "stc", "attemptsMade"],
-        values: &["failedReason", "opts"],
+        values,
         value_max: Some(VALUE_BYTES_MAX),
         ..Selection::default()
     };
@@ -93,7 +98,7 @@ async fn read_jobs(
 /// Adds what only the jobs show. The events of a failed attempt look like those of a job that its handler has postponed.
 fn explain(history: &mut RunHistory, jobs: &BTreeMap<String, Record>, has_events: bool) {
     for (id, job) in jobs {
-        let amount = |field| job.text(field).and_then(|value| value.parse::<i64>().ok()).filter(|value| *value > 0);
+        let amount = |field| amount(job, field);
         if !has_events && let Some(at) = amount("processedOn") {
             if let Some(stalls) = amount("stalledCounter").or(amount("stc")) {
                 let run = EndedRun::new(id, at.saturating_sub(1), RunOutcome::Stalled, false);
@@ -125,11 +130,33 @@ fn explain(history: &mut RunHistory, jobs: &BTreeMap<String, Record>, has_events
     history.runs.sort_by_key(|run| run.at);
 }
 
-/// Returns since when every numbered job up to `last_started` is accounted for, so that none can have completed and been removed.
-fn start_of_unbroken_ids(runs: &[EndedRun], last_started: i64) -> Option<i64> {
-    let starts: BTreeMap<i64, i64> = runs.iter().filter_map(|run| Some((run.job.parse().ok()?, run.since))).collect();
-    let newest = *starts.keys().next_back().filter(|id| **id >= last_started)?;
-    (0..=newest).rev().map_while(|id| starts.get(&id)).min().copied()
+fn amount(job: &Record, field: &str) -> Option<i64> {
+    job.text(field)?.parse().ok().filter(|value| *value > 0)
+}
+
+fn has_failed(job: &Record) -> bool {
+    job.get("failedReason").is_some()
+}
+
+/// Reads the newest started jobs by their numbers, back to the first that is gone. No later one can have completed and been removed.
+async fn read_unbroken_ids(conn: &Connection, keyspace: &Keyspace) -> Result<Vec<(String, Record)>, Error> {
+    let mut commands = redis::Pipeline::new();
+    commands.cmd("GET").arg(keyspace.key("id")).cmd("LLEN").arg(keyspace.key("wait"));
+    let [counter, waiting] = &conn.query(&commands).await?[..] else { return Ok(Vec::new()) };
+    // A few of the waiting jobs may be retries.
+    let unstarted = (number(waiting).unwrap_or(0) - JOBS_READ_MAX as i64 / 2).max(0);
+    let mut numbers = (1..=number(counter).unwrap_or(0).saturating_sub(unstarted)).rev().take(FAILED_SAMPLES);
+    let mut unbroken = Vec::new();
+    loop {
+        let ids: Vec<String> = numbers.by_ref().take(JOBS_READ_MAX).map(|id| id.to_string()).collect();
+        let mut jobs = read_jobs(conn, keyspace, ids.clone(), &["failedReason"]).await?;
+        let batch: Vec<_> = ids.iter().map_while(|id| jobs.remove_entry(id)).collect();
+        let is_last = batch.len() < JOBS_READ_MAX || !batch.iter().any(|(_, job)| has_failed(job));
+        unbroken.extend(batch);
+        if is_last {
+            return Ok(unbroken);
+        }
+    }
 }
 
 /// Takes the events oldest first.

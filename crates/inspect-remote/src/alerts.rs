@@ -53,8 +53,9 @@ impl ConnectionAlerts {
     pub fn set_schedules(&mut self, schedules: Vec<Schedule>) {
         self.schedules.clear();
         for Schedule { queue, id, state, .. } in schedules {
+            let (_, troubled) = self.schedules.entry(queue).or_insert((Instant::now(), Vec::new()));
             if state.is_troubled() {
-                self.schedules.entry(queue).or_insert((Instant::now(), Vec::new())).1.push((id, state));
+                troubled.push((id, state));
             }
         }
     }
@@ -169,7 +170,8 @@ impl Connection {
         let _ = self.refresh_rejection().await;
         while let Some(again_ms) = self.try_poll().await {
             let is_busy = again_ms == crate::poller::BUSY_MS || !self.cache().alerts.searches.findings.has_all_queues;
-            if !is_busy || started.elapsed() >= time_max || self.cache().has_failed() {
+            let lacks_schedules = self.cache().lacks_schedules();
+            if !(is_busy || lacks_schedules) || started.elapsed() >= time_max || self.cache().has_failed() {
                 break;
             }
             onceover_backend::sleep(Duration::from_millis(again_ms.into())).await;
@@ -205,6 +207,13 @@ impl Connection {
 }
 
 impl Cache {
+    /// Returns whether a queue's schedules have yet to be read for the first time.
+    fn lacks_schedules(&self) -> bool {
+        self.queues.values().any(|queue| {
+            (1..=SCHEDULES_MAX).contains(&queue.chained_schedules) && !self.alerts.schedules.contains_key(&queue.name)
+        })
+    }
+
     /// Returns the number of active alerts, and the alerts by cause.
     pub fn alert_summary(&self) -> (AlertSummary, Vec<Alert>) {
         let (tracker, _) = self.tracker();
@@ -259,7 +268,7 @@ pub fn check(cache: &Cache, findings: &Findings, is_unchanged: impl Fn(&str, &Qu
         lacks_queues: !cache.alerts.has_all_queues,
         // This entry appears when the first key scan ends.
         lacks_keys: !cache.omissions.contains_key(&Source::Keys),
-        lacks_findings: !findings.has_all_queues,
+        lacks_findings: !findings.has_all_queues || cache.lacks_schedules(),
         is_starting: false,
     }
 }

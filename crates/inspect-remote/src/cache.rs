@@ -135,6 +135,8 @@ pub struct Cache {
     pub libraries: HashMap<QueueName, System>,
     pub limits: KeyLimits,
     pub omissions: BTreeMap<Source, Vec<Omission>>,
+    /// Says that the IDs of older failed jobs are not listed.
+    pub failed_ids_note: Option<String>,
     pub stats: hashbrown::HashMap<KeyName, Stats>,
     /// The size of `stats` after it was last pruned.
     pruned_stats: usize,

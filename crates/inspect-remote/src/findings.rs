@@ -183,7 +183,7 @@ impl Connection {
     ///
     /// # Errors
     /// The connection is lost.
-    pub(crate) async fn refresh_rejection(&self) -> Result<(), Error> {
+    pub async fn refresh_rejection(&self) -> Result<(), Error> {
         let rejection = match self.backend.rejection().await {
             Err(error) if is_disconnected(&error) => return Err(error),
             rejection => rejection.unwrap_or_default(),

@@ -76,7 +76,11 @@ fn cached_page(cache: &Cache, parsed: &ParsedQuery) -> (KeysPage, Vec<KeyName>) 
         now: cache.now(),
         rows: names.iter().filter_map(|name| cache.row(name)).collect(),
         next: next.map(|last| last.cursor()),
-        note: undecided_note(undecided, "key"),
+        note: undecided_note(undecided, "key").or(if parsed.chip == KeysChip::JobIds {
+            cache.failed_ids_note.clone()
+        } else {
+            None
+        }),
         total,
         hidden: counts.all.saturating_sub(total),
         ended: freed_keys(cache),

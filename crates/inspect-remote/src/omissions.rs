@@ -32,7 +32,12 @@ impl Cache {
     /// Replaces what is known to be missing from a list.
     pub fn record_omissions(&mut self, source: Source, mut omissions: Vec<Omission>) {
         // The IDs that have blocked an add are found through the adds, however many jobs have failed.
-        omissions.retain(|omission| !matches!(omission, Omission::JobIdLimit { state: JobState::Failed, .. }));
+        let limits: Vec<_> = omissions
+            .extract_if(.., |omission| matches!(omission, Omission::JobIdLimit { state: JobState::Failed, .. }))
+            .collect();
+        if source == Source::Keys {
+            self.failed_ids_note = incomplete_note(&limits, "key");
+        }
         let known = self.omissions.entry(source).or_default();
         if *known != omissions {
             *known = omissions;

@@ -53,7 +53,7 @@
         <button class="btn small" type="button" data-testid="alerts.fix" onclick={() => void openFix(alert)}>
           {fixLabel(alert)}
         </button>
-        {#if alert.lastAt !== null && alert.lastAt > alert.startedAt}
+        {#if alert.lastAt !== null && ago(alert.lastAt) !== ago(alert.startedAt)}
           <span class="sub num">Last affected {ago(alert.lastAt)}</span>
         {/if}
         {#if !live.readOnly}

@@ -140,7 +140,7 @@ impl Patterns {
             found.findings.extend(far_jobs);
             found.streaks = self.streaks.finish(backend, &name).await?;
             found.parents =
-                parents::read(backend, queue, found.history.completed_at.max(queue.timing.completed_at)).await?;
+                parents::read(backend, queue, found.history.completed_at.max(queue.timing.completed_at), now).await?;
             Ok(found)
         })
     }
@@ -183,7 +183,14 @@ impl Patterns {
             history.unrecorded_until = history.unrecorded_until.map(|until| until.min(logged_since));
             history.is_truncated |= self.lacks_adds || self.logged_runs.len() >= RUNS_MAX;
         }
-        // The add log knows the most about each run.
+        // The add log knows the most about each run, except for its progress.
+        let mut progressed_at = std::collections::HashMap::new();
+        for run in history.runs.iter().filter(|run| run.has_progress) {
+            progressed_at.insert(run.job.clone(), run.at);
+        }
+        for run in &mut self.logged_runs {
+            run.has_progress = progressed_at.get(&run.job).is_some_and(|at| *at >= run.since);
+        }
         let reported = std::mem::replace(&mut history.runs, std::mem::take(&mut self.logged_runs));
         history.merge(reported);
         history.merge(std::mem::take(&mut self.stored_runs));

@@ -3,7 +3,7 @@
 use super::judge::Facts;
 use super::{ids, runs};
 use onceover_backend::trace::Expiry;
-use onceover_backend::{Add, Backend, Decision, JobState, Result, WORKER_RESTART_MS};
+use onceover_backend::{Add, Backend, Decision, Job, JobState, Result, WORKER_RESTART_MS};
 use onceover_explain::rows::finding::{Code, Finding, NextStep, Span};
 use onceover_explain::rows::key_warnings::{POSTPONED_WITHIN, POSTPONEMENTS_MAX};
 use onceover_explain::text::queue_health::elapsed;
@@ -87,10 +87,11 @@ impl Streaks {
         streaks.sort_by_key(|streak| Reverse(streak.last_at - streak.first_at));
         let mut unfinished = Vec::new();
         for streak in streaks.into_iter().take(READ_MAX) {
-            let job = backend.job(queue, &streak.job).await?.map(|detail| detail.job);
+            let job = current_job(backend, queue, &streak).await?;
             let Some(job) = job.filter(|job| job.state.is_unfinished()) else { continue };
             let due_at = if streak.is_postponing {
-                streak.first_at.saturating_add(job.runs_at.map_or(0, |at| at.saturating_sub(streak.last_at).max(0)))
+                let last_at = job.added_at.unwrap_or(0).max(streak.last_at);
+                streak.first_at.saturating_add(job.runs_at.map_or(0, |at| at.saturating_sub(last_at).max(0)))
             } else {
                 streak.first_at
             };
@@ -100,6 +101,27 @@ impl Streaks {
         }
         Ok(unfinished)
     }
+}
+
+/// Follows the key of a job that has been replaced again since the adds were read.
+async fn current_job(backend: &dyn Backend, queue: &str, streak: &Streak) -> Result<Option<Job>> {
+    if let Some(detail) = backend.job(queue, &streak.job).await? {
+        return Ok(Some(detail.job));
+    }
+    if !streak.is_postponing {
+        return Ok(None);
+    }
+    let Some(owner) = backend.key(queue, &streak.name).await?.and_then(|key| key.owner) else { return Ok(None) };
+    if owner.runs_at.is_none() {
+        return Ok(backend.job(queue, &owner.id).await?.map(|detail| detail.job));
+    }
+    Ok(Some(Job {
+        state: owner.state,
+        added_at: owner.added_at,
+        runs_at: owner.runs_at,
+        started_at: owner.started_at,
+        ..Job::default()
+    }))
 }
 
 /// With `is_queue_reported`, leaves out the keys whose jobs only wait for the queue.

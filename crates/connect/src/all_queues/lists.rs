@@ -43,7 +43,12 @@ impl Backend for AllQueues {
     }
 
     async fn rejection(&self) -> Result<Option<String>> {
-        self.main.rejection().await
+        // A broker's Redis databases share one memory limit.
+        let database = self.databases.lock().await.values().next().map(|open| open.share());
+        match (self.main.rejection().await?, database) {
+            (None, Some(database)) => database.rejection().await,
+            (rejection, _) => Ok(rejection),
+        }
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue> {

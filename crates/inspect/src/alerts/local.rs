@@ -297,6 +297,7 @@ impl Local {
             }
         };
         let (lacks_queues, lacks_keys) = (redis.is_none(), redis.iter().flatten().any(|check| check.lacks_keys));
+        let redis_rejection = redis.iter().flatten().find_map(|check| check.server.clone());
         // The broker also counts the jobs that are removed as they finish.
         let scripted = redis.into_iter().flatten().flat_map(|check| check.queues).map(|queue| {
             let totals = core.scripted_totals(&queue.queue);
@@ -321,7 +322,7 @@ impl Local {
                 lacks_queues,
                 lacks_keys,
                 lacks_findings: !findings.has_all_queues,
-                server: core.write_error.is_some().then(|| rejected_adds(UNWRITABLE_DATABASE)),
+                server: core.write_error.is_some().then(|| rejected_adds(UNWRITABLE_DATABASE)).or(redis_rejection),
                 is_starting,
             },
             muted_causes: core.muted_alerts(),

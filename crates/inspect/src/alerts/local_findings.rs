@@ -18,11 +18,13 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 /// The newest adds that are checked.
 const ADDS_MAX: usize = 2_000;
 /// The pause after a search, as a multiple of its duration.
 const PAUSE_FACTOR: u32 = 20;
+const PAUSE_MAX: Duration = Duration::from_secs(20);
 const UNATTENDED_INTERVAL_MS: u64 = 60_000;
 const HOUR_MS: i64 = 3_600_000;
 
@@ -93,7 +95,9 @@ impl LocalFindings {
         let started = Instant::now();
         // The panel reports why the queues cannot be read.
         let Ok(findings) = search(server, health, Findings::clone(&self.latest())).await else { return false };
-        let paused_until = Instant::now() + started.elapsed() * PAUSE_FACTOR;
+        let pause =
+            if findings.has_all_queues { PAUSE_MAX.min(started.elapsed() * PAUSE_FACTOR) } else { Duration::ZERO };
+        let paused_until = Instant::now() + pause;
         *self.last.lock() = Some(LastSearch { findings: Arc::new(findings), version, at, paused_until });
         true
     }
@@ -115,6 +119,7 @@ async fn search(server: &LocalServer, health: &HealthCache, mut findings: Findin
     findings.begin(|id| ids.contains(id));
     findings.search(CoreRows::new(broker, health).backend(), queues, &mut patterns, now).await?;
     for (database, queues) in databases.values().zip(redis_queues) {
+        database.refresh_rejection().await?;
         database.record_keys(&mut patterns);
         findings.search(&database.backend, queues.into_iter().collect(), &mut patterns, now).await?;
     }
