@@ -1,9 +1,9 @@
-// Usage: programs.js PROGRAM LIBRARY PORT
+// Usage: programs.js PROGRAM LIBRARY PORT [JSON]
 // Runs one program on the queue `work`, and prints what it observed.
 const { once } = require('node:events');
 const { setTimeout: sleep } = require('node:timers/promises');
 
-const [name, library, port] = process.argv.slice(2);
+const [name, library, port, input] = process.argv.slice(2);
 const imported = require(library);
 const isBull = !library.startsWith('bullmq');
 const connection = { host: '127.0.0.1', port: Number(port) };
@@ -24,7 +24,56 @@ async function until(isDone) {
   while (!(await isDone())) await sleep(20);
 }
 
+/** Takes the job `task` through some steps. The producer and the worker have connections of their own. */
+async function playSteps(queueName, steps) {
+  const open = () =>
+    isBull ? new imported(queueName, { redis: connection }) : new imported.Queue(queueName, { connection });
+  const queue = open();
+  const worker = isBull ? open() : new imported.Worker(queueName, null, { connection, lockDuration: 3_600_000, autorun: false });
+  const edit = (job, text) => (job.updateData ?? job.update).call(job, { text });
+  const received = [];
+  let taken;
+  const actions = {
+    add: (_, text) => queue.add('task', { text }, { jobId: 'task' }),
+    addDated: (_, text) => queue.add('task', { text }, { jobId: 'task', timestamp: 1_700_000_000_000 }),
+    async take() {
+      taken = await worker.getNextJob('token');
+      received.push(taken.data.text);
+    },
+    complete: (job, text) => job.moveToCompleted(text, isBull || 'token', isBull),
+    fail: (job) => job.moveToFailed(new Error('declined'), isBull || 'token', false),
+    async retry(job) {
+      // Bull keeps the lock of a job that another client has failed.
+      if (isBull) await queue.client.del(job.lockKey());
+      await job.retry();
+    },
+    async remove(job) {
+      if (isBull) await queue.client.del(job.lockKey());
+      await job.remove();
+    },
+    edit,
+    save: (_, text) => edit(taken, text),
+  };
+  for (const [action, text] of steps.map((step) => step.split(':'))) await actions[action](await queue.getJob('task'), text);
+  return received;
+}
+
 const programs = {
+  /** Plays the steps of each queue, and returns what its runs received. */
+  async steps() {
+    const received = {};
+    for (const [queue, steps] of Object.entries(JSON.parse(input))) received[queue] = await playSteps(queue, steps);
+    return received;
+  },
+
+  /** Sends job IDs as numbers, as BullMQ for Python does. */
+  async numericIds() {
+    const queue = openQueue();
+    await queue.waitUntilReady();
+    for (const id of JSON.parse(input)) await queue.backend.addJob(new imported.Job(queue, 'user', {}).asJSON(), id, {});
+    return null;
+  },
+
   async removed() {
     const queue = openQueue();
     const refund = await queue.add('refund', { order: 7 }, { attempts: 3, backoff: 50, removeOnFail: true });

@@ -1,7 +1,7 @@
 """The add log has every call that a library has sent."""
 import pytest
 
-from attach.servers import Redis, rows
+from attach.servers import Redis, onceoverd, rows
 from kit.assertions import contains, same
 from kit.broker import Broker
 from record.programs import LIBRARIES, address, job, play
@@ -49,3 +49,14 @@ def test_a_dropped_run_of_a_schedule_is_logged(broker, library):
     add = rows("adds", address(broker))[-1]
     same([add[field] for field in ("decision", "job", "schedule", "name", "data")],
          ["existing.job_id", blocking, "nightly", "report", {"full": True}])
+
+
+def test_a_numeric_id_is_explained_and_a_long_one_gets_a_warning():
+    with Broker() as broker:
+        play(broker, "numericIds", "bullmq6", [42, 42, 1_000, 10**14 - 1])
+        assert "14 digits" not in onceoverd("check", address(broker), "--json")[1]
+        play(broker, "numericIds", "bullmq6", [100_004_123_456_781, 1_234_567_890_123_456_789])
+        adds = rows("adds", address(broker))
+        same([add["decision"] for add in adds], ["created", "existing.jobId", *["created"] * 4])
+        same(["14 digits" in str(broker.rpc({"type": "add", "seq": seq})) for seq in range(1, 7)], [False] * 4 + [True] * 2)
+        contains(onceoverd("check", address(broker), "--json")[1], "14 digits")

@@ -237,6 +237,9 @@ pub(crate) fn record_row(recorded: &RecordedJob) -> Value {
     if !recorded.edits.is_empty() {
         row["edits"] = json!(recorded.edits);
     }
+    if recorded.is_lost {
+        row["isLost"] = true.into();
+    }
     row["omittedRuns"] = recorded.omitted_runs.into();
     row
 }
