@@ -36,6 +36,8 @@ async function playSteps(queueName, steps) {
   const actions = {
     add: (_, text) => queue.add('task', { text }, { jobId: 'task' }),
     addDated: (_, text) => queue.add('task', { text }, { jobId: 'task', timestamp: 1_700_000_000_000 }),
+    addKeyed: (job, text) =>
+      queue.add('task', { text }, { jobId: job ? undefined : 'task', deduplication: { id: 'key', keepLastIfActive: true } }),
     async take() {
       taken = await worker.getNextJob('token');
       received.push(taken.data.text);

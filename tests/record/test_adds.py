@@ -57,6 +57,6 @@ def test_a_numeric_id_is_explained_and_a_long_one_gets_a_warning():
         assert "14 digits" not in onceoverd("check", address(broker), "--json")[1]
         play(broker, "numericIds", "bullmq6", [100_004_123_456_781, 1_234_567_890_123_456_789])
         adds = rows("adds", address(broker))
-        same([add["decision"] for add in adds], ["created", "existing.jobId", *["created"] * 4])
+        same([add["decision"] for add in adds], ["created", "existing.job_id", *["created"] * 4])
         same(["14 digits" in str(broker.rpc({"type": "add", "seq": seq})) for seq in range(1, 7)], [False] * 4 + [True] * 2)
         contains(onceoverd("check", address(broker), "--json")[1], "14 digits")

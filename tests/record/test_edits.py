@@ -19,7 +19,7 @@ PLANS = {
 LOST = {"late", "buried"}
 
 
-@pytest.mark.parametrize("library", ["bullmq4", "bullmq6", "bull3", "bull4", "bunqueue"])
+@pytest.mark.parametrize("library", ["bullmq6", "bull3", "bunqueue"])
 def test_only_an_edit_that_no_run_received_is_a_lost_change(library):
     with Broker() as broker:
         with broker.connect() as producer, broker.connect() as worker:

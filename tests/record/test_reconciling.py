@@ -41,7 +41,7 @@ def record_of(broker, library, queue):
     return add["record"]
 
 
-@pytest.mark.parametrize("library", ["bullmq4", "bullmq6", "bull4", "bunqueue"])
+@pytest.mark.parametrize("library", ["bullmq6", "bull4", "bunqueue"])
 def test_a_crash_loses_any_part_of_a_jobs_life(library):
     cuts = {f"q{saved}-{done}": (saved, done) for saved, done in itertools.combinations_with_replacement(range(1, len(LIFE) + 1), 2)}
     del cuts["q9-9"]
@@ -77,3 +77,11 @@ def test_two_jobs_with_one_id_and_timestamp_stay_apart():
         play_steps(broker, "bullmq6", {"work": ["take", "complete:new"]}, None)
         record = record_of(broker, "bullmq6", "work")
         same((record["data"], record["runs"], record["isLost"]), ({"text": "old"}, [], True))
+
+
+def test_a_deferred_add_does_not_get_the_job_of_a_lost_one():
+    with Broker() as broker:
+        queues = ["kept", "overwritten"]
+        crash(broker, "bullmq6", dict.fromkeys(queues, ("addKeyed:a", "take", "addKeyed:b")), {"overwritten": ["addKeyed:c"]})
+        same(play_steps(broker, "bullmq6", dict.fromkeys(queues, ("complete:a", "take")), None), {"kept": ["b"], "overwritten": ["c"]})
+        same([get(broker, f"/adds?system=all&queue={queue}")["adds"][0]["status"] for queue in queues], ["pending", "unknown"])

@@ -4,4 +4,8 @@ export type Removal = { at: number,
 /**
  * The add that created the job.
  */
-seq: number, };
+seq: number, 
+/**
+ * True if a crash has lost the removal. `at` is then the time of the restart.
+ */
+isLost?: boolean, };

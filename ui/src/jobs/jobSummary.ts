@@ -47,6 +47,10 @@ function ago(at: number | null): string {
 /** Describes a job's state. Times in the text tick when it is used in a component. */
 export function summarize(row: JobRow): string {
   if (!row.removed) return describeState(row);
+  if (row.removed.isLost) {
+    const end = row.state === 'completed' ? describeState(row) : 'The outcome of this job is unknown.';
+    return `${end} It was removed shortly before the broker stopped, and this part of its record was not saved.`;
+  }
   const removal = `It was removed${ago(row.removed.at)}, and this is its record from the add log.`;
   return `${row.state === 'gone' ? 'The job never finished.' : describeState(row)} ${removal}`;
 }

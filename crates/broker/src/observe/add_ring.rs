@@ -161,6 +161,7 @@ impl Ring {
     pub(crate) fn record_step(&mut self, seq: u64, at: i64, step: JobStep, event: Option<JobEvent>) {
         let Some(index) = position(&self.entries, seq) else { return };
         let entry = &mut self.entries[index];
+        // A later step may belong to another job.
         if entry.is_lost() {
             return;
         }

@@ -191,7 +191,7 @@ fn row(entry: &AddEntry, facts: &JobFacts<'_>) -> JobRow {
     JobRow {
         custom_id: !matches!(&entry.add, LoggedAdd::Decided(record) if record.add.custom_id.is_none()),
         stalls: runs.filter(|run| run.outcome == RunOutcome::Stalled).count() as u32,
-        removed: entry.removed_at().map(|at| Removal { at, seq: entry.seq }),
+        removed: entry.removed_at().map(|at| Removal { at, seq: entry.seq, is_lost: entry.is_lost().then_some(true) }),
         ..facts.row(key)
     }
 }
@@ -235,7 +235,12 @@ pub async fn detail(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiE
             opened.first_wait = FirstWait::Delay { ms: spec.delay.0 };
         }
     }
-    Ok(describe(opened, &snapshot))
+    let mut view = describe(opened, &snapshot);
+    if job.is_lost {
+        // The job may have run during what looks like its last wait.
+        view.life.retain(|span| span.to != job.removed_at);
+    }
+    Ok(view)
 }
 
 fn find<'a>(core: &'a CoreView<'_>, id: &str) -> Option<&'a AddEntry> {

@@ -155,26 +155,21 @@ impl<'a> PendingAdd<'a> {
         let is_numeric =
             job != Effect::Absent && request.numeric_id.is_some_and(|id| *reply == Reply::Integer(id as i64));
         let returned = if is_numeric { Some(&id) } else { returned_id(reply)? };
-        let (mut error, mut replaced_job, mut existing_data) = (None, None, None);
-        let decision = match (owner, reply) {
-            (_, Reply::Error(cause)) => {
-                error = Some(cause.0.to_string());
-                Some(Code::RejectedInvalid)
-            }
-            (_, Reply::Integer(code @ ..0)) if !is_numeric => {
-                error = Some(code.to_string());
-                Some(Code::RejectedInvalid)
-            }
+        let error = if is_numeric { None } else { returned_error(reply) };
+        let mut replaced_job = None;
+        let mut existing_data = None;
+        let decision = match owner {
+            _ if error.is_some() => Some(Code::RejectedInvalid),
             _ if returned == Some(&id) && has_custom_id && matches!(job, Effect::Kept | Effect::Changed) => {
                 existing_data = data.string(&[b"hget", &job_name, b"data"]);
                 Some(Code::ExistingJobId)
             }
-            (Some((owner, _, [Effect::Deleted, ..])), _) if returned == Some(&id) && job == Effect::Created => {
+            Some((owner, _, [Effect::Deleted, ..])) if returned == Some(&id) && job == Effect::Created => {
                 replaced_job = Some(owner);
                 Some(Code::Replaced)
             }
             _ if returned == Some(&id) && matches!(job, Effect::Created | Effect::Changed) => Some(Code::Created),
-            (Some((owner, data, [_, key, deferred_add])), _) if returned == Some(&owner) => match deferred_add {
+            Some((owner, data, [_, key, deferred_add])) if returned == Some(&owner) => match deferred_add {
                 Effect::Created => Some(Code::NextHeld),
                 Effect::Changed => Some(Code::NextUpdated),
                 Effect::Absent | Effect::Deleted | Effect::Kept => {
@@ -222,6 +217,14 @@ fn returned_id(reply: &Reply) -> Option<Option<&Bytes>> {
         },
         _ => None,
     })
+}
+
+fn returned_error(reply: &Reply) -> Option<String> {
+    match reply {
+        Reply::Error(cause) => Some(cause.0.to_string()),
+        Reply::Integer(code @ ..0) => Some(code.to_string()),
+        _ => None,
+    }
 }
 
 /// Converts the reply to `PTTL`.

@@ -130,6 +130,10 @@ pub struct Removal {
     pub at: i64,
     /// The add that created the job.
     pub seq: u64,
+    /// True if a crash has lost the removal. `at` is then the time of the restart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub is_lost: Option<bool>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
