@@ -179,6 +179,7 @@ const TYPES: &[Exported] = &types![
     QueueLimits,
     QueueNoteKind,
     QueueRow,
+    QueueWorker,
     RateLimit,
     QueuesView,
     SchedulesQuery,

@@ -4,7 +4,15 @@ import type { AlertFix } from "./AlertFix";
 import type { AlertKind } from "./AlertKind";
 import type { Severity } from "./Severity";
 
-export type ActiveAlert = { kind: AlertKind, queue: string, 
+export type ActiveAlert = { kind: AlertKind, 
+/**
+ * The finding's code in `onceoverd check`.
+ */
+code: string, 
+/**
+ * Empty for an alert about the server.
+ */
+queue: string, 
 /**
  * Absent if this kind sends no notification.
  */
@@ -21,6 +29,14 @@ text: string, startedAt: number,
  * If false, `startedAt` is when the alert was first seen.
  */
 startKnown: boolean, 
+/**
+ * When the problem last affected an add or a job.
+ */
+lastAt: number | null, 
+/**
+ * Whether nothing has touched the queue or the keys for a week.
+ */
+dormant: boolean, 
 /**
  * Whether its queue or its cause is muted.
  */

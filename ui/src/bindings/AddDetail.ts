@@ -48,6 +48,10 @@ since?: string,
  */
 isJobGone?: boolean, 
 /**
- * Whether a replay of this add has created a job. Only the local broker records this.
+ * Whether a replay of this add has completed or is pending. Only a broker records this.
  */
-isReplayed?: boolean, };
+isReplayed?: boolean, 
+/**
+ * The result of a completed add's job, or the error of a failed one's.
+ */
+output?: Text, };

@@ -6,6 +6,7 @@ import type { Chip } from "./Chip";
 import type { Decision } from "./Decision";
 import type { Fact } from "./Fact";
 import type { IdKind } from "./IdKind";
+import type { WorkView } from "./WorkView";
 
 export type AddRow = { 
 /**
@@ -79,4 +80,8 @@ group: AddGroup | null,
 /**
  * How the job that the add created has ended. Only a broker records this.
  */
-end?: AddEnd, };
+end?: AddEnd, 
+/**
+ * Set in an `AddDetail`, and in an `AddsPage` that counts statuses.
+ */
+status?: "completed" | "pending" | "failed" | "repeated" | "superseded" | "not-run" | "unknown", work?: WorkView, };

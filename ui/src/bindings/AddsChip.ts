@@ -3,4 +3,4 @@
 /**
  * The quick filters of the Adds screen.
  */
-export type AddsChip = "all" | "collapsed" | "rejected" | "dataDiffers" | "replays" | "mayRunTwice" | "late";
+export type AddsChip = "all" | "collapsed" | "rejected" | "dataDiffers" | "replays" | "mayRunTwice" | "late" | "notRun" | "repeated" | "superseded" | "blocked";

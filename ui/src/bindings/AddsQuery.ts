@@ -26,4 +26,12 @@ groupTicks?: boolean,
 /**
  * Lists only the adds of this group.
  */
-within: number | null, };
+within: number | null, 
+/**
+ * Lists only the adds with these numbers.
+ */
+seqs?: Array<number>, 
+/**
+ * Lists only the adds with one of these queue IDs and keys or custom job IDs.
+ */
+keys?: Array<[string, string]>, };

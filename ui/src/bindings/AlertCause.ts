@@ -3,4 +3,4 @@
 /**
  * The cause that notifications and webhooks report an alert under, most severe first.
  */
-export type AlertCause = "stuck_keys" | "no_worker" | "failures_rise" | "long_wait" | "postponed_jobs";
+export type AlertCause = "stuck_keys" | "no_worker" | "failures_rise" | "long_wait" | "postponed_jobs" | "no_completions";

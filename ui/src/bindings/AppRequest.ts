@@ -13,4 +13,4 @@ export type AppRequest = { "type": "places" } | { "type": "openPlace" } & OpenCo
 /**
  * The system that the scenarios are written for. Defaults to Onceover.
  */
-rules?: RuleSet, } | { "type": "playground", session: string, act: PlaygroundAction, };
+rules?: RuleSet, } | { "type": "playground", act: PlaygroundAction, };

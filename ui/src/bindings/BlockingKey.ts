@@ -5,6 +5,6 @@
  */
 export type BlockingKey = { queue: string, key: string, 
 /**
- * The owner's ID, if `replace` would replace it. As the `plan` of a `sendAdd`, it keeps the add from deleting another job.
+ * The owner's ID, if `replace` would replace it.
  */
 replaceable: string | null, };

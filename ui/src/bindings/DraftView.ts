@@ -2,13 +2,17 @@
 import type { NewAdd } from "./NewAdd";
 
 /**
- * A logged add, ready to be edited and sent again.
+ * An earlier add, ready to be edited and sent again.
  */
 export type DraftView = { revision: number, 
 /**
- * Has `origin` set and no `dataText`.
+ * Has `source` set and no `dataText`.
  */
-add: NewAdd, dataBytes: number, 
+add: NewAdd, dataText: string, dataBytes: number, 
+/**
+ * Why the add cannot be replayed. It can still be copied as code.
+ */
+refusal: string | null, 
 /**
  * The ways in which a replay differs from the original add.
  */

@@ -33,17 +33,17 @@ dataBytes: number | null,
  */
 notes: Array<string>, 
 /**
- * Present if a remote server's facts leave the decision open. `decision` and `chip` are then placeholders.
+ * The work that the add would delete or repeat.
  */
-uncertain?: boolean, 
+warning?: string, 
+/**
+ * Identifies what the add would delete. `sendAdd` sends it back.
+ */
+plan?: string, 
 /**
  * The ID of the unfinished job that the add would delete.
  */
-replaces?: string, 
-/**
- * Set only by the local broker.
- */
-blockingKey?: BlockingKey, 
+replaces?: string, blockingKey?: BlockingKey, 
 /**
  * The job that already has the add's job ID.
  */

@@ -15,6 +15,18 @@ title: string,
  */
 options: string, 
 /**
+ * What the lane's options do, in one sentence.
+ */
+rule: string, 
+/**
+ * The latest event, or at the end what became of the last add. Empty before the first event.
+ */
+caption: string, 
+/**
+ * Whether the last add ran, with no other payload after it. Absent before the end, and for a repeated payload.
+ */
+isNewestLast: boolean | null, 
+/**
  * Oldest first, like `adds` and `keys`.
  */
 jobs: Array<LaneJob>, adds: Array<LaneAdd>, keys: Array<LaneKey>, figures: LaneTotals, 

@@ -4,6 +4,7 @@ import type { AlertSummary } from "./AlertSummary";
 import type { BrokerState } from "./BrokerState";
 import type { ConnectionView } from "./ConnectionView";
 import type { DedupWindow } from "./DedupWindow";
+import type { DemoView } from "./DemoView";
 import type { NavCounts } from "./NavCounts";
 import type { Notice } from "./Notice";
 import type { RedisPortView } from "./RedisPortView";
@@ -75,4 +76,8 @@ otherLibraries?: string,
 /**
  * Absent for the local broker.
  */
-place?: ConnectionView, };
+place?: ConnectionView, 
+/**
+ * Present while the local broker has data of the sample application.
+ */
+demo?: DemoView, };

@@ -3,17 +3,23 @@ import type { LaneDifference } from "./LaneDifference";
 import type { LaneView } from "./LaneView";
 import type { PlayLine } from "./PlayLine";
 import type { Scenario } from "./Scenario";
-import type { ScriptStep } from "./ScriptStep";
 
+/**
+ * A scenario's run, up to a position.
+ */
 export type PlayRun = { scenario: Scenario, 
 /**
- * The manual actions merged with the script's steps. Empty if there were no manual actions.
+ * Whether the position is past the last event, so that the answer is shown.
  */
-played: Array<ScriptStep>, 
+isFinished: boolean, 
 /**
- * The latest payload version, or 0 before the first add.
+ * The length of the whole run.
  */
-newestV: number, lanes: Array<LaneView>, 
+endMs: number, 
+/**
+ * The times of all events of the whole run, ascending.
+ */
+times: Array<number>, lanes: Array<LaneView>, 
 /**
  * The log, oldest first.
  */
@@ -23,10 +29,6 @@ lines: Array<PlayLine>,
  */
 linesDropped: number, 
 /**
- * The scenario's explanation, once its script has finished without manual actions.
+ * The scenario's explanation, once the run has finished.
  */
-explanation: Array<string>, differences: Array<LaneDifference>, 
-/**
- * For a recording, the times of all events up to its end, ascending. They define the time axis.
- */
-times?: Array<number>, };
+explanation: Array<string>, differences: Array<LaneDifference>, };

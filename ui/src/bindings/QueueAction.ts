@@ -6,12 +6,13 @@ import type { CleanRequest } from "./CleanRequest";
 import type { JobSelection } from "./JobSelection";
 import type { KeyRef } from "./KeyRef";
 import type { NewAdd } from "./NewAdd";
+import type { ReplayAdds } from "./ReplayAdds";
 import type { ScheduleRef } from "./ScheduleRef";
 
 /**
  * A change on the local broker or a remote connection. Returns an `ActionResult`.
  */
-export type QueueAction = { "type": "releaseKey" } & KeyRef | { "type": "releaseKeys", keys: Array<KeyRef>, leaveOutActive: boolean, } | { "type": "restoreKeys", keys: Array<KeyRef>, } | { "type": "retryJob", id: string, } | { "type": "removeJob", id: string, } | { "type": "promoteJob", id: string, } | { "type": "returnJob", id: string, } | { "type": "removeFlow", id: string, } | { "type": "runSchedule" } & ScheduleRef | { "type": "bulkJobs", action: Action, jobs: JobSelection, } | { "type": "sendAdd" } & NewAdd | { "type": "editJobData", id: string, generation: number, dataMark: string, dataText: string, } | { "type": "pauseQueue", queue: string, } | { "type": "resumeQueue", queue: string, } | { "type": "cleanQueue" } & CleanRequest | { "type": "muteAlarm", cause: AlertCause, muted: boolean, } | { "type": "muteQueue", queue: string, 
+export type QueueAction = { "type": "releaseKey" } & KeyRef | { "type": "releaseKeys", keys: Array<KeyRef>, leaveOutActive: boolean, } | { "type": "restoreKeys", keys: Array<KeyRef>, } | { "type": "retryJob", id: string, } | { "type": "removeJob", id: string, } | { "type": "promoteJob", id: string, } | { "type": "returnJob", id: string, } | { "type": "removeFlow", id: string, } | { "type": "runSchedule" } & ScheduleRef | { "type": "bulkJobs", action: Action, jobs: JobSelection, } | { "type": "replayFlow", seq: number, } | { "type": "replayAdds" } & ReplayAdds | { "type": "sendAdd" } & NewAdd | { "type": "editJobData", id: string, generation: number, dataMark: string, dataText: string, } | { "type": "pauseQueue", queue: string, } | { "type": "resumeQueue", queue: string, } | { "type": "cleanQueue" } & CleanRequest | { "type": "muteAlarm", cause: AlertCause, muted: boolean, } | { "type": "muteQueue", queue: string, 
 /**
  * Affects only this kind of alert.
  */

@@ -11,22 +11,11 @@ import type { KeyHistoryQuery } from "./KeyHistoryQuery";
 import type { KeySelection } from "./KeySelection";
 import type { KeysQuery } from "./KeysQuery";
 import type { NewAdd } from "./NewAdd";
+import type { ReplayAdds } from "./ReplayAdds";
 import type { ScheduleRef } from "./ScheduleRef";
 import type { SchedulesQuery } from "./SchedulesQuery";
 
 /**
  * A read that the local broker and every remote connection answer.
  */
-export type QueueQuery = { "type": "overview" } | { "type": "adds" } & AddsQuery | { "type": "add", seq: number, } | { "type": "keys" } & KeysQuery | { "type": "key", queue: string, key: string, jobId?: boolean, } | { "type": "keyHistory" } & KeyHistoryQuery | { "type": "keyScenario" } & KeyHistoryQuery | { "type": "why", queue: string | null, key: string, } | { "type": "releasePreview", queue: string, key: string, } | { "type": "keysPreview", keys: KeySelection, } | { "type": "jobs" } & JobsQuery | { "type": "job", id: string, } | { "type": "jobData", id: string, part: JobPart, plain: boolean, } | { "type": "jobsPreview", action: Action, jobs: JobSelection, 
-/**
- * For `replay` on a connection, the number of the add to replay. The selection is that add's job.
- */
-add?: number, 
-/**
- * For `replay` on a connection, the edited payload, from which a rule derives the key.
- */
-dataText?: string, 
-/**
- * For `replay` on a connection, the edited name and options.
- */
-edited?: NewAdd, } | { "type": "removeFlowPreview", id: string, } | { "type": "runSchedulePreview" } & ScheduleRef | { "type": "flow", id: string, } | { "type": "history" } & HistoryQuery | { "type": "hotspots" } & HotspotsQuery | { "type": "alerts" } | { "type": "queues" } | { "type": "schedules" } & SchedulesQuery | { "type": "readAdd", text: string, origin: number | null, } | { "type": "dryRun" } & NewAdd | { "type": "cleanPreview" } & CleanRequest;
+export type QueueQuery = { "type": "overview" } | { "type": "adds" } & AddsQuery | { "type": "add", seq: number, } | { "type": "keys" } & KeysQuery | { "type": "key", queue: string, key: string, jobId?: boolean, } | { "type": "keyHistory" } & KeyHistoryQuery | { "type": "keyScenario" } & KeyHistoryQuery | { "type": "why", queue: string | null, key: string, } | { "type": "releasePreview", queue: string, key: string, } | { "type": "keysPreview", keys: KeySelection, } | { "type": "jobs" } & JobsQuery | { "type": "job", id: string, } | { "type": "jobData", id: string, part: JobPart, plain: boolean, } | { "type": "jobsPreview", action: Action, jobs: JobSelection, } | { "type": "removeFlowPreview", id: string, } | { "type": "runSchedulePreview" } & ScheduleRef | { "type": "flow", id: string, } | { "type": "history" } & HistoryQuery | { "type": "hotspots" } & HotspotsQuery | { "type": "alerts" } | { "type": "queues" } | { "type": "schedules" } & SchedulesQuery | { "type": "readAdd", text: string, origin: number | null, } | { "type": "draft", seq?: number, id?: string, } | { "type": "replayFlowPreview", seq: number, } | { "type": "replayAddsPreview" } & ReplayAdds | { "type": "dryRun" } & NewAdd | { "type": "cleanPreview" } & CleanRequest;

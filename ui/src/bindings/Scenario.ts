@@ -45,11 +45,11 @@ lanes: Array<LaneSpec>,
  */
 worker: WorkerSpec, 
 /**
- * Scripted steps in time order. Empty for an interactive scenario.
+ * The steps in time order.
  */
 script: Array<ScriptStep>, 
 /**
- * Up to 600,000, or 0 for an interactive scenario.
+ * Up to 600,000.
  */
 lengthMs: number, 
 /**

@@ -4,7 +4,7 @@ import type { Scenario } from "./Scenario";
 
 export type ScenariosView = { 
 /**
- * The built-in scenarios in display order. The last one is interactive.
+ * The built-in scenarios in display order. The last one has an empty script.
  */
 scenarios: Array<Scenario>, 
 /**

@@ -10,7 +10,7 @@ const span = (
   state: LifeSpan['state'],
   text: string,
   worker: string | null = null,
-): LifeSpan => ({ from, to, state, text, worker, stack: null });
+): LifeSpan => ({ from, to, state, text, worker });
 
 test('a history leaves out short waits and generated worker IDs', () => {
   const life = [
