@@ -144,7 +144,7 @@ EXTENDED = [
           files("faults", "storage full_disk locked data_file formats")),
     Stage("check", "Findings in buggy programs, and none in correct ones", ["check", "browser/test_findings.py"]),
     Stage("job-actions", "Edited replays, schedule runs, requeues and changes to flows, locally and on Redis",
-          ["actions", "browser/test_bullmq_actions.py"]),
+          ["actions", "browser/test_bullmq_actions.py", "browser/test_recovery.py"]),
     Stage("record", "The add log has every add and run, survives crashes, and keeps removed jobs", ["record", "browser/test_record.py"]),
     Stage("time", "System clock jumps", files("faults", "time")),
     Stage("alerts", "The alert log and mutes survive crashes, long stops and resets", files("faults", "alerts")),

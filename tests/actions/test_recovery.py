@@ -66,6 +66,19 @@ def test_selected_adds_are_replayed_once(broker: Broker, scheme: str | None) -> 
     same(ask("adds", chip="superseded")["total"], 1)
 
 
+def test_statuses_follow_evictions(broker: Broker) -> None:
+    ask = ui(broker)
+    with broker.connect() as wire:
+        for key, version in (("a", 1), ("a", 2), ("b", 1)):
+            wire.call("PUSH", queue="mail", data={"v": version}, uniqueKey=key)
+        same(ask("adds", chip="notRun")["total"], 1)
+        while ask("adds", seqs=[3])["total"]:
+            wire.call("PUSH", queue="mail", data={"v": 1}, uniqueKey="b")
+            wire.call("PUSHB", queue="large", jobs=[{"data": "x" * 250_000, "uniqueKey": "k"}] * 40)
+    same(ask("adds", chip="notRun")["total"], 0)
+    same(set(statuses(broker, "--queue", "mail")), {"unknown"})
+
+
 @on("local bullmq6", "local bull4")
 def test_a_stuck_key_offers_its_repeats(place) -> None:
     place.do("send", data={"v": 1}, options=place.key("k"))

@@ -136,11 +136,15 @@ impl<'a> Tracer<'a> {
 
     fn replacements(&self) -> Replacements<'a> {
         let mut found = Replacements::new();
-        for pair in self.entries.windows(2).rev() {
-            if let EventKind::Removed { job: removed } = &pair[0].kind
-                && let EventKind::Deduplicated { job, other: Some(other), .. } = &pair[1].kind
-                && other == removed
-                && let Some((added, _)) = self.split(job, pair[1].id)[1].first()
+        for (index, removal) in self.entries.iter().enumerate().rev() {
+            // BullMQ 5 writes a `debounced` event in between.
+            let mut next = self.entries[index + 1..].iter().take(2);
+            if let EventKind::Removed { job: removed } = &removal.kind
+                && let Some(job) = next.find_map(|entry| match &entry.kind {
+                    EventKind::Deduplicated { job, other: Some(other), .. } if other == removed => Some(job),
+                    _ => None,
+                })
+                && let Some((added, _)) = self.split(job, removal.id)[1].first()
             {
                 let (changed_at, state) = self.last_change(job, added.id);
                 let last = if AddStatus::of_job(state).supersedes() {
@@ -148,7 +152,7 @@ impl<'a> Tracer<'a> {
                 } else {
                     found.get(&changed_at).copied()
                 };
-                found.extend(last.map(|last| (pair[0].id, last)));
+                found.extend(last.map(|last| (removal.id, last)));
             }
         }
         found

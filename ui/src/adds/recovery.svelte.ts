@@ -15,6 +15,9 @@ export interface PendingRecovery {
 
 export const recovery = connectionState<{ pending: PendingRecovery | null }>({ pending: null });
 
+/** The queues and keys of the last bulk release. */
+export const released = connectionState<{ keys: [string, string][] | null }>({ keys: null });
+
 /** Returns a query for only the counts. */
 export function addsQuery(fields: Partial<AddsQuery>): AddsQuery {
   return {

@@ -1,7 +1,7 @@
 <!-- @component The question before many keys are released: what becomes of their owners and of the next adds, by state. What is
   sent are owners and generations as they were chosen; keys that changed meanwhile are left alone and named. -->
 <script lang="ts">
-  import { offerBlocked } from '../adds/recovery.svelte';
+  import { released } from '../adds/recovery.svelte';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import Ident from '../components/Ident.svelte';
   import QueueName from '../components/QueueName.svelte';
@@ -54,7 +54,7 @@
     const result = await send({ type: 'releaseKeys', keys: seen.keys, leaveOutActive: leaveOut });
     if (!result?.ok) return;
     ondone();
-    void offerBlocked({ keys });
+    released.keys = keys;
   }
 </script>
 

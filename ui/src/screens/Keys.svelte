@@ -17,6 +17,7 @@
   import { actionsFor, byOwnerState, idOf, keyName } from '../keys/keyActions.svelte';
   import KeyDetails from '../keys/KeyDetails.svelte';
   import { isRetained, markOf, ownerText, sectionOf, warningOf } from '../keys/keyStatus';
+  import ReleasedKeys from '../keys/ReleasedKeys.svelte';
   import WhyAnswers from '../keys/WhyAnswers.svelte';
   import { supports } from '../lib/capabilities';
   import { openComposer } from '../lib/composer.svelte';
@@ -189,6 +190,7 @@
   {#snippet primary()}{/snippet}
   {#snippet notes()}
     <StuckKeys />
+    <ReleasedKeys />
     <WhyAnswers bind:this={answers} filter={params.q ?? ''} firstRows={pager.rows.slice(0, ROWS_IN_SIGHT).map(idOf)} />
   {/snippet}
   {#snippet mark(row)}
