@@ -62,7 +62,7 @@ test-programs: ui/dist/index.html
 
 simulate: ## Run randomized model, preview and verdict tests, then simulate crashes and power failures; MINUTES=10, SEED=1, PREVIEW_SEEDS=1-2000, VERDICT_SEEDS=1-3000
 	ONCEOVER_MODEL_SEQUENCES=100000 cargo test --quiet --test model
-	PREVIEW_SEEDS=$(or $(PREVIEW_SEEDS),1-1000) VERDICT_SEEDS=$(or $(VERDICT_SEEDS),1-3000) $(MAKE) test STAGES="previews verdicts"
+	PREVIEW_SEEDS=$(or $(PREVIEW_SEEDS),1-1000) VERDICT_SEEDS=$(or $(VERDICT_SEEDS),1-3000) STATUS_SEEDS=$(or $(STATUS_SEEDS),1-1000) $(MAKE) test STAGES="previews verdicts status"
 	AGREEMENT_SEEDS=$(or $(AGREEMENT_SEEDS),1-500) $(MAKE) test STAGES=agreement
 	cargo run --quiet --release --config profile.release.package.onceover-sim.opt-level=3 --package onceover-sim -- --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
 

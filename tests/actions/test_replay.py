@@ -87,9 +87,9 @@ def test_the_command_line_replays_a_discarded_add(place, is_bunqueue):
     same(code, 3)
     contains(said, '{"v":2}', "will be deduplicated")
     offer = onceoverd("release", address, "--queue", "mail", "k", "--yes")[2].splitlines()[-1]
-    contains(offer, "--add 4")
+    contains(offer, "--add 3")
     same(onceoverd(*shlex.split(offer)[1:], "--yes")[0], 0)
-    same(payloads(), [1, 2])
+    same(payloads(), [1, 3])
     same([row["seq"] for row in rows("adds", address)], [1, 2, 3, 4, 5])
     contains(json.dumps(place.ask("add", seq=5)["asked"]), '"7"')
     for queue, number in (("mail", "99"), ("other", "2")):

@@ -60,6 +60,7 @@ def read_requests(t, job):
         "readAdd": {"text": '{"cmd": "PUSH", "queue": "orders", "data": {}}', "origin": None},
         "removeFlowPreview": {"id": job}, "runSchedulePreview": {"queue": QUEUE, "name": "yearly"},
         "draft": {"id": job}, "replayFlowPreview": {"seq": adds[0]["seq"] if adds else 1},
+        "replayAddsPreview": {"adds": {"chip": "notRun"}},
         "dryRun": {**key, "dataText": "{}"},
         "cleanPreview": {"queue": QUEUE, "state": "failed", "olderThanMs": 0},
     }

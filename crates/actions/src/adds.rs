@@ -249,8 +249,8 @@ pub fn has_add_log(backend: &dyn Backend) -> bool {
 pub async fn newest_discarded(backend: &dyn Backend, queue: &QueueName, names: &[&str], owner: &str) -> Option<Add> {
     let mut found = Vec::new();
     for name in names.iter().filter(|_| has_add_log(backend)) {
-        let newest = recent_adds(backend, &queue.to_string(), name).await.rows.into_iter().flatten().next();
-        found.extend(newest.filter(|add| add.is_in(StatusList::Blocked) && add.job.as_deref() == Some(owner)));
+        let recent = recent_adds(backend, &queue.to_string(), name).await.rows.into_iter().flatten();
+        found.extend(recent.filter(|add| add.is_in(StatusList::Blocked) && add.job.as_deref() == Some(owner)));
     }
-    found.into_iter().max_by_key(|add| add.at)
+    found.into_iter().max_by_key(|add| (add.trace.status.as_ref().map(|report| report.age), add.seq()))
 }
