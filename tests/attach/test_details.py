@@ -7,6 +7,7 @@ import pytest
 from attach.servers import onceoverd
 from attach.test_history import opened
 from kit.assertions import until
+from kit.rest import Client
 
 
 @pytest.fixture
@@ -112,3 +113,6 @@ def test_stuck_bunqueue_ids_are_paged_among_the_keys(broker):
         assert sorted(listed) == ["id-0", "id-1", "id-2", "key-0", "key-1", "key-2"]
         assert page["next"] is None
         assert page["counts"]["stuck"] == 3
+    first = Client(broker).good("GET", "/deduplication-keys?system=all&limit=4")
+    second = Client(broker).good("GET", f"/deduplication-keys?system=all&after={first['next']}")
+    assert [row["key"] for row in first["keys"] + second["keys"]] == ["key-0", "key-1", "key-2", "id-0", "id-1", "id-2"]

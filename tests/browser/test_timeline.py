@@ -151,7 +151,8 @@ def test_stuck_rows_with_lost_payloads_stay_short(page, local):
         local.ask("send", "bullmq5", "bull", end, data={"v": 1}, options=options)
         local.ask(end, "bullmq5", "bull", end, id=local.ask("take", "bullmq5", "bull", end))
         local.ask("send", "bullmq5", "bull", end, data={"v": 2}, options=options)
-    local.call("flow", "books", tree={"name": "book", "queueName": "books", "opts": {"jobId": "book-1"}, "children": [{"name": "cover", "queueName": "art"}]})
+    children = [{"name": "cover", "queueName": "art"}]
+    local.call("flow", "books", tree={"name": "book", "queueName": "books", "opts": {"jobId": "book-1"}, "children": children})
     local.fail_next("art")
     local.call("send", "books", data={}, options={"jobId": "book-1"})
     for text, action in [("invoice-1", "keys.removeJob"), ("book-1", "keys.retryChild"), ("doc-7", "keys.release")]:

@@ -74,3 +74,13 @@ def test_an_add_whose_job_id_was_not_used(broker):
         for job_id in ("used", "unused"):
             wire.call("PUSH", queue="both", data={}, jobId=job_id, uniqueKey="user:42")
     same([add["decision"] for add in why(broker, "both", "unused")["recentAdds"]], ["existing.key"])
+
+
+def test_a_free_key_whose_add_has_a_blocking_job_id(broker):
+    client = Client(broker)
+    client.good("POST", "/queues/mail/jobs", {"data": 1, "jobId": "invoice-1", "deduplication": {"id": "k"}})
+    client.good("DELETE", "/queues/mail/deduplication-keys/k")
+    explanation = why(broker, "mail", "k")["explanation"]
+    assert "`invoice-1`, which still blocks adds" in explanation
+    for queue in ("mail", None):
+        assert broker.rpc({"type": "why", "queue": queue, "key": "k"})["answers"][0]["explanation"] == explanation
