@@ -61,7 +61,7 @@ it('says who has an active job, and how often it lost its worker', async () => {
 
 it('leaves out an action that is not possible, and gives the reason unless the state explains it', async () => {
   const { user, rows } = await open();
-  await user.click(rows[1]!);
+  await user.click(rows[0]!);
   await user.click(await screen.findByTestId('jobs.actions'));
   await user.click(await screen.findByTestId('jobs.unavailable'));
   expect(screen.queryByTestId('jobs.retry')).toBeNull();

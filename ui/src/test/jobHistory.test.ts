@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { LifeSpan } from '../bindings/LifeSpan';
-import { jobDetail, jobRow } from '../test/fixtures';
-import { historyOf } from './jobHistory';
-import { stateWord } from './jobSummary';
+import { jobDetail, jobRow } from './fixtures';
+import { historyOf } from '../jobs/jobHistory';
+import { stateWord } from '../jobs/jobSummary';
 
 const span = (
   from: number,
