@@ -42,9 +42,7 @@ pub fn sentence(report: &StatusReport) -> String {
             let verb = if newer.is_pending { "is pending" } else { "has completed" };
             return format!("This payload never ran, but a newer one {verb} as {}.", newer_name(newer));
         }
-        (AddStatus::Superseded | AddStatus::NotRun, _) => {
-            "This payload never ran, and nothing newer took its place.".to_owned()
-        }
+        (AddStatus::Superseded | AddStatus::NotRun, _) => "Nothing newer took its place.".to_owned(),
         (AddStatus::Unknown, _) => "The records do not show what became of this payload.".to_owned(),
     };
     match report.cause {
