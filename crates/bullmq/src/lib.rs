@@ -4,105 +4,29 @@
 //! since it was read. Every round trip is limited in rows and bytes, regardless of how much Redis holds. Passwords are
 //! never displayed.
 
-mod add;
-mod add_log;
-mod address;
 mod adds;
-mod atomic;
-mod blockers;
-mod budget;
-mod bull;
-mod cache;
-mod capture;
-mod change;
-mod children;
-mod cluster;
-mod connection;
-mod control;
-mod counts;
-mod decide;
-mod describe;
-mod detail;
-mod discovery;
-mod duplicates;
-mod each;
-mod error;
-mod event_cache;
-mod event_scan;
-mod events;
-mod fields;
-mod flavor;
-mod flow_nodes;
-mod flow_removal;
-mod flow_replay;
-mod forbidden;
-mod identify;
-mod job_end;
-mod job_hash;
-mod job_key;
+mod changes;
 mod jobs;
-mod key_changes;
-mod key_scan;
-mod keyspace;
-mod libraries;
-mod links;
-mod listed_options;
-mod live_adds;
-mod locks;
-mod logs;
-mod lookup;
-mod metrics;
-mod mistyped;
-mod monitor;
-mod namesakes;
-mod old_jobs;
-mod other_data;
-mod owners;
-mod parents;
-mod pin;
-mod probe;
-mod purge;
+mod keys;
+mod layout;
 mod queues;
-mod ranges;
-mod recent_events;
-mod redirect;
-mod rediscovery;
-mod rejection;
-mod release;
-mod renewals;
-mod replay;
-mod replica;
-mod reused_owner;
-mod runs;
-mod scan;
-mod schedule_state;
-mod schedule_successor;
-mod schedule_template;
 mod schedules;
-mod script;
-mod sentinel;
-mod servers;
-mod snapshot;
-mod socket;
-mod sorted_jobs;
-mod state;
-mod stored_ids;
-mod timing;
-mod topology;
-mod tracer;
-mod twins;
-mod unreadable;
-mod value;
-mod waiting;
-mod watch;
-mod workers;
+mod transport;
 
-pub use address::{Endpoint, Login, Settings};
+pub use crate::transport::address::{Endpoint, Login, Settings};
 
-use crate::connection::Connection;
-use crate::discovery::Discovery;
-use crate::mistyped::reporting;
-use crate::servers::Servers;
+use crate::adds::{add_log, bull_adds, job_end, live_adds, past_adds};
+use crate::changes::{add, change, control, flow_removal, flow_replay, purge, release, replay, schedule_template};
+use crate::jobs::{detail, flow_nodes, job_list, links, old_jobs, parents, sorted_jobs};
+use crate::keys::{bull_job_ids, key_changes, key_scan, lookup, twins};
+use crate::layout::flavor;
+use crate::queues::discovery::Discovery;
+use crate::queues::{bull_memory, metrics, namesakes, other_data, queue_list, runs, watch};
+use crate::schedules::schedule_list;
+use crate::transport::connection::Connection;
+use crate::transport::mistyped::{self, reporting};
+use crate::transport::servers::Servers;
+use crate::transport::{keyspace, rejection, replica, value};
 use onceover_backend::other_libraries::Libraries;
 use onceover_backend::record::JobEnd;
 use onceover_backend::runs::RunHistory;
@@ -121,7 +45,7 @@ use std::sync::Arc;
 #[derive(Clone)]
 pub struct BullMq {
     servers: Servers,
-    bull: Arc<Mutex<bull::Memory>>,
+    bull: Arc<Mutex<bull_memory::Memory>>,
 }
 
 impl BullMq {
@@ -220,7 +144,7 @@ impl Backend for BullMq {
     }
 
     fn queues(&self) -> Box<dyn Pages<Queue>> {
-        reporting(queues::Queues(self.discover(None)))
+        reporting(queue_list::Queues(self.discover(None)))
     }
 
     async fn runs(&self, queue: &Queue, now: i64) -> Result<RunHistory, Error> {
@@ -233,16 +157,16 @@ impl Backend for BullMq {
     }
 
     async fn queue(&self, queue: &str) -> Result<Queue, Error> {
-        let (conn, keyspace) = queues::resolve(&self.servers, queue).await?;
-        let found = queues::read(&conn, &[keyspace]).await?.pop();
+        let (conn, keyspace) = queue_list::resolve(&self.servers, queue).await?;
+        let found = queue_list::read(&conn, &[keyspace]).await?.pop();
         found.ok_or_else(|| Error::new(ErrorKind::InvalidInput, format!("Queue `{queue}` was not found.")))
     }
 
     async fn policy(&self, queue: &str) -> Result<QueuePolicy, Error> {
-        let (conn, keyspace) = queues::resolve(&self.servers, queue).await?;
+        let (conn, keyspace) = queue_list::resolve(&self.servers, queue).await?;
         let system = match flavor::of(&conn, &keyspace).await? {
-            flavor::Flavor::BullMq => System::BullMq,
-            flavor::Flavor::Bull => System::Bull,
+            keyspace::Flavor::BullMq => System::BullMq,
+            keyspace::Flavor::Bull => System::Bull,
         };
         let outdated = self.servers.refresh_role().await?.doubt().map(str::to_owned);
         let doubts = outdated.into_iter().chain(mistyped::damage(&conn, &keyspace).await?).collect();
@@ -259,7 +183,10 @@ impl Backend for BullMq {
 
     fn scan_keys(&self, queue: Option<&str>, scope: JobIdScope) -> Box<dyn Pages<Key>> {
         let keys = Box::new(key_scan::KeyScan::new(self.servers.clone(), queue, scope));
-        reporting(replica::Checked::new(self.servers.clone(), bull::KeysWithJobIds::new(self.clone(), queue, keys)))
+        reporting(replica::Checked::new(
+            self.servers.clone(),
+            bull_job_ids::KeysWithJobIds::new(self.clone(), queue, keys),
+        ))
     }
 
     async fn key(&self, queue: &str, key: &str) -> Result<Option<Key>, Error> {
@@ -282,7 +209,7 @@ impl Backend for BullMq {
         if let Some(order) = query.order {
             return reporting(sorted_jobs::SortedJobs::new(self.servers.clone(), query, order));
         }
-        reporting(jobs::Jobs::new(self.discover(query.queue.as_deref()), query))
+        reporting(job_list::Jobs::new(self.discover(query.queue.as_deref()), query))
     }
 
     async fn job(&self, queue: &str, id: &str) -> Result<Option<JobDetail>, Error> {
@@ -306,7 +233,7 @@ impl Backend for BullMq {
             return reporting(add_log::LoggedAdds::new(self.clone(), queue, mode));
         }
         let adds: Box<dyn Pages<Add>> = match mode {
-            AddsMode::Past => Box::new(adds::PastAdds::new(self.discover(queue))),
+            AddsMode::Past => Box::new(past_adds::PastAdds::new(self.discover(queue))),
             AddsMode::Live => Box::new(live_adds::LiveAdds::new(self.discover(queue))),
             AddsMode::Capture => Box::new(live_adds::LiveAdds::with_capture(self.discover(queue))),
         };
@@ -314,7 +241,7 @@ impl Backend for BullMq {
         if mode == AddsMode::Capture {
             adds
         } else {
-            reporting(bull::AddsWithBull::new(self.clone(), queue, mode, adds))
+            reporting(bull_adds::AddsWithBull::new(self.clone(), queue, mode, adds))
         }
     }
 
@@ -327,7 +254,7 @@ impl Backend for BullMq {
     }
 
     fn schedules(&self, queue: Option<&str>) -> Box<dyn Pages<Schedule>> {
-        reporting(schedules::Schedules(self.discover(queue)))
+        reporting(schedule_list::Schedules(self.discover(queue)))
     }
 
     async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
@@ -360,7 +287,7 @@ impl Backend for BullMq {
     }
 
     async fn explain_empty(&self, queue: Option<&str>) -> Result<String, Error> {
-        queues::explain_empty(&self.servers, queue).await
+        queue_list::explain_empty(&self.servers, queue).await
     }
 }
 

@@ -1,0 +1,78 @@
+//! Lists the jobs that a cleanup selects, oldest first.
+
+use crate::jobs::job_list::{Order, gone, read_entries, row};
+use crate::layout::fields::{self, Selection};
+use crate::layout::flavor;
+use crate::queues::counts::is_marker;
+use crate::transport::budget::BATCH_SIZE;
+use crate::transport::connection::Connection;
+use crate::transport::keyspace::{Flavor, Keyspace};
+use crate::transport::servers::Servers;
+use crate::transport::value::text;
+use onceover_backend::{Cleanup, Content, Error, Job, JobState, Omission, Page, Pages, async_trait};
+
+pub struct OldJobs {
+    servers: Servers,
+    keyspace: Keyspace,
+    cleanup: Cleanup,
+    /// The lists or sorted sets that remain to be read, last one first.
+    collections: Vec<(&'static str, Order)>,
+    offset: isize,
+    scanned: u64,
+}
+
+impl OldJobs {
+    pub fn new(servers: Servers, keyspace: Keyspace, cleanup: Cleanup) -> OldJobs {
+        let collections = match cleanup.state {
+            JobState::Waiting => vec![("wait", Order::ListFromRight), ("paused", Order::ListFromRight)],
+            state => vec![(state.as_str(), Order::LowestFirst)],
+        };
+        OldJobs { servers, keyspace, cleanup, collections, offset: 0, scanned: 0 }
+    }
+
+    async fn read(&self, conn: &Connection, ids: &[String]) -> Result<Vec<Job>, Error> {
+        let hashes: Vec<String> = ids.iter().map(|id| self.keyspace.key(id)).collect();
+        let records = fields::read(conn, &hashes, Selection { short: &["deid"], ..Selection::default() }).await?;
+        let jobs = ids.iter().zip(records).map(|(id, mut record)| match record.is_empty() {
+            true => gone(&self.keyspace, id),
+            false => row(&self.keyspace, id, self.cleanup.state, None, &mut record),
+        });
+        Ok(jobs.map(|job| Job { data: Content::not_loaded(None), ..job }).collect())
+    }
+
+    fn is_old(&self, job: &Job) -> bool {
+        // Both libraries measure the age of a job that waits for a retry from its last start.
+        let started_at = job.started_at.filter(|_| matches!(job.state, JobState::Waiting | JobState::Delayed));
+        started_at.map_or_else(|| self.cleanup.selects(job), |at| at <= self.cleanup.until)
+    }
+}
+
+#[async_trait]
+impl Pages<Job> for OldJobs {
+    async fn next(&mut self) -> Result<Option<Page<Job>>, Error> {
+        let Some(&(name, order)) = self.collections.last() else { return Ok(None) };
+        let conn = self.servers.for_queue(&self.keyspace).await?;
+        let mut entries = read_entries(&conn, &self.keyspace, name, order, self.offset).await?;
+        if !self.cleanup.state.is_unfinished() {
+            // The score is the time at which the job finished.
+            let finished_at = |score: &Option<String>| score.as_deref()?.parse::<f64>().ok();
+            entries.retain(|(_, score)| finished_at(score) <= Some(self.cleanup.until as f64));
+        }
+        let has_markers =
+            self.cleanup.state == JobState::Waiting && flavor::of(&conn, &self.keyspace).await? == Flavor::BullMq;
+        let ids = entries.iter().filter_map(|(id, _)| text(id)).filter(|id| !has_markers || !is_marker(id));
+        let mut rows = self.read(&conn, &ids.collect::<Vec<_>>()).await?;
+        rows.retain(|job| self.is_old(job));
+        self.scanned += entries.len() as u64;
+        self.offset += BATCH_SIZE as isize;
+        if entries.len() < BATCH_SIZE {
+            self.collections.pop();
+            self.offset = 0;
+        }
+        Ok(Some(Page { rows, scanned: self.scanned, total: None }))
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        Vec::new()
+    }
+}

@@ -1,0 +1,30 @@
+//! Finds out, without writing, whether Redis rejects adds.
+
+use crate::transport::replica::Role;
+use crate::transport::servers::Servers;
+use crate::transport::value::text;
+use onceover_backend::Error;
+use redis::{Value, cmd};
+
+/// Returns the cause and its fix.
+pub async fn read(servers: &Servers) -> Result<Option<String>, Error> {
+    if servers.role() != Role::Primary {
+        return Ok(None);
+    }
+    for conn in servers.all().await? {
+        conn.headroom().await?;
+        if conn.is_denied("INFO") {
+            continue;
+        }
+        let info = text(&conn.try_query_one(cmd("INFO").arg("replication")).await?).unwrap_or_default();
+        if info.lines().any(|line| line.trim() == "min_slaves_good_slaves:0") {
+            let fix = "Reconnect a replica, or lower `min-replicas-to-write`.";
+            return Ok(Some(format!("Redis at {} has too few replicas, and rejects new jobs. {fix}", conn.address)));
+        }
+        if matches!(conn.try_query_one(&cmd("PING")).await?, Value::ServerError(error) if error.code() == "MISCONF") {
+            let fix = "Check its disk space and its log.";
+            return Ok(Some(format!("Redis at {} cannot save its data, and rejects new jobs. {fix}", conn.address)));
+        }
+    }
+    Ok(servers.memory_warning())
+}
