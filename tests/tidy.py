@@ -64,7 +64,7 @@ HOMES = {
 # The folders of a crate and of the app's pages, lowest first: a file imports only from its own folder and from lower ones.
 FOLDERS = {
     "crates/engine/src/": "time collections model api state rules",
-    "crates/broker/src/": "common http_config outbox observe webhook core scheduler net load",
+    "crates/broker/src/": "common http_config outbox add_log observe webhook core scheduler net load",
     "crates/bullmq/src/": "transport layout queues keys jobs schedules adds changes",
     "crates/explain/src/": "api text payload query rows compose changes",
     "crates/inspect/src/": "query server compose adds jobs keys core_backend admin history alerts whatif demo activity",

@@ -1,10 +1,10 @@
 //! Stores the Redis keyspace in the broker's database. The Redis server has its own thread, but commits on the core's
 //! connection, because the core would treat a second connection as another program.
 
+use crate::add_log::scripted::ScriptEvent;
 use crate::common::error::BrokerDown;
 use crate::core::message::{Control, Message};
 use crate::handle::BrokerHandle;
-use crate::observe::scripted::ScriptEvent;
 use crate::scheduler::inbox::Inbox;
 use onceover_keyspace::Change;
 use onceover_store::StoreError;

@@ -4,6 +4,7 @@
 //! that a client can fill is bounded (see [`common::limits`]). The core ([`core::Core`]) has no thread, socket or clock, so a simulation
 //! can drive it. Decisions belong to `engine`, encoding to `wire`, and SQL to `store`. Other crates build the UI's data from [`CoreView`].
 
+pub mod add_log;
 mod broker;
 pub mod common;
 pub mod core;

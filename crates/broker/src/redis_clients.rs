@@ -1,10 +1,10 @@
 //! What the Redis server needs from a broker, besides its database: connections, client identities and the add log.
 
+use crate::add_log::AddLog;
 use crate::common::client::Client;
 use crate::core::message::Message;
 use crate::handle::{BrokerHandle, BrokerStatus};
 use crate::net::handoff::RedisConnection;
-use crate::observe::add_log::AddLog;
 use std::net::SocketAddr;
 use std::sync::{Arc, mpsc};
 

@@ -15,7 +15,7 @@ use onceover_backend::status::{AddStatus, StatusReport};
 use onceover_backend::{
     Add, Backend, CLOCK_SKEW_MAX_MS, Capability, Content, Decision, JobDetail, JobState, Key, KeyKind, QueueSystem,
 };
-use onceover_broker::observe::add_log::AddEntry;
+use onceover_broker::add_log::AddEntry;
 use onceover_engine::model::key::DecisionCode;
 use onceover_explain::api::request::{AddsChip, AddsQuery};
 use onceover_explain::api::result::add_not_found;

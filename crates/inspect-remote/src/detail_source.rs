@@ -11,7 +11,7 @@ use onceover_actions::ui::details::key::OpenedKey;
 use onceover_actions::why::recent::is_relevant;
 use onceover_actions::why::server::Known;
 use onceover_backend::{Add, Backend, Duplicates, JobState, Key, KeyKind, Owner, QueueName, Verdict, async_trait};
-use onceover_broker::observe::add_log::AddEntry;
+use onceover_broker::add_log::AddEntry;
 use onceover_explain::api::view::ApiError;
 use onceover_explain::query::limits::WHY_KNOWN_ADDS_MAX;
 

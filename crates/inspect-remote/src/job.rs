@@ -8,7 +8,7 @@ use onceover_actions::ui::details::job::OpenedJob;
 use onceover_actions::ui::details::job_values::{JobValues, RECORD_FIELDS, parsed, record};
 use onceover_actions::ui::details::lifecycle::FirstWait;
 use onceover_backend::{Backend, Content, JobDetail as BackendJob, JobField};
-use onceover_broker::observe::job_record::Worker;
+use onceover_broker::add_log::job_record::Worker;
 use onceover_explain::api::request::JobPart;
 use onceover_explain::api::result::not_found;
 use onceover_explain::api::view::{Action, ActionStatus, ApiError, ApiErrorCode, JobRow, Text};

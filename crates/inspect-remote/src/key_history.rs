@@ -11,7 +11,7 @@ use onceover_backend::trace::AddOptions;
 use onceover_backend::{
     Add, AddsMode, Backend, Capability, Decision, Instant, JobDetail, JobState, Key, KeyKind, System, sleep,
 };
-use onceover_broker::observe::add_log::AddEntry;
+use onceover_broker::add_log::AddEntry;
 use onceover_explain::api::request::KeyHistoryQuery;
 use onceover_explain::api::view::{ApiError, Reply};
 use onceover_explain::text::words::plural;

@@ -11,7 +11,7 @@ use onceover_backend::scripted::{is_uuid, schedule};
 use onceover_backend::{
     Backend, Decision, Guarded, JobIdScope, JobState, Key, KeyKind, Owner, Pages, QueueName, System, WriteAccess,
 };
-use onceover_broker::observe::scripted::ScriptedAdd;
+use onceover_broker::add_log::scripted::ScriptedAdd;
 use onceover_broker::{BrokerDown, BrokerHandle};
 use onceover_explain::api::view::{ApiError, ApiErrorCode, UndetectedAlert};
 

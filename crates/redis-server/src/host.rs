@@ -1,8 +1,8 @@
 //! What the server needs from the program that runs it: a clock, tokens and storage.
 
 use crate::recorder::PageRequest;
+use onceover_broker::add_log::scripted::ScriptEvent;
 use onceover_broker::common::client::Client;
-use onceover_broker::observe::scripted::ScriptEvent;
 use onceover_keyspace::{Change, Reply};
 use std::net::SocketAddr;
 use std::sync::Arc;

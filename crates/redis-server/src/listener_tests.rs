@@ -4,7 +4,7 @@ use crate::host::Observer;
 use crate::listener::Listener;
 use crate::port::{OpenPort, bind};
 use crate::{CommitError, DataVersion, Entrance, Host, Limits, StartError};
-use onceover_broker::observe::scripted::ScriptEvent;
+use onceover_broker::add_log::scripted::ScriptEvent;
 use onceover_keyspace::Change;
 use parking_lot::Mutex;
 use std::io::{BufRead, BufReader, Write};

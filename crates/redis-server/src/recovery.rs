@@ -7,7 +7,7 @@
 use crate::client::{Client, ClientId};
 use crate::resp::{Encoder, Protocol};
 use crate::state::State;
-use onceover_broker::observe::scripted::ScriptEvent;
+use onceover_broker::add_log::scripted::ScriptEvent;
 use onceover_keyspace::{Bytes, Command, Error, Reply, Wait, pack_fields};
 use std::collections::VecDeque;
 use std::sync::Arc;

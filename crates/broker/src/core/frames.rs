@@ -1,12 +1,12 @@
 //! Applies the frames of clients.
 
 use super::Core;
+use crate::add_log::{InvalidEntry, LoggedAdd};
 use crate::common::client::Client;
 use crate::core::message::{CoreRequest, Frame, Frames, Message, RejectedFrame};
 use crate::core::new_entry::{NewEntry, mark_replay};
 use crate::core::staging::stage;
 use crate::core::turn::Turn;
-use crate::observe::add_log::{InvalidEntry, LoggedAdd};
 use crate::observe::connections::FrameTally;
 use crate::observe::monitor;
 use crate::outbox::{Outbox, Outgoing};

@@ -1,8 +1,8 @@
 //! The state that survives a database switch: the connection history, the add log's sequence numbers, and the publisher.
 
 use super::Core;
+use crate::add_log::AddLog;
 use crate::core::publish::Publisher;
-use crate::observe::add_log::AddLog;
 use crate::observe::connections::ConnTable;
 use crate::observe::redis_queues::RedisQueues;
 use onceover_store::Storage;

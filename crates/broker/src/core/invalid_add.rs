@@ -1,10 +1,10 @@
 //! Logs the adds that the HTTP API rejects before they reach the engine.
 
 use super::Core;
+use crate::add_log::{InvalidEntry, LoggedAdd};
 use crate::core::message::InvalidAdd;
 use crate::core::new_entry::NewEntry;
 use crate::core::turn::Turn;
-use crate::observe::add_log::{InvalidEntry, LoggedAdd};
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::Origin;
 use onceover_engine::time::Timestamp;

@@ -1,10 +1,10 @@
 //! Passes the adds and job events of a turn to the add log, and saves that log.
 
 use super::{Core, faults};
+use crate::add_log::stored_jobs::StoredJobs;
+use crate::add_log::{AddLog, AddSource, LoggedAdd};
 use crate::core::new_entry::{NewEntry, as_seen_by_sender, owner_data};
 use crate::core::turn::Turn;
-use crate::observe::add_log::{AddLog, AddSource, LoggedAdd};
-use crate::observe::stored_jobs::StoredJobs;
 use onceover_engine::api::effects::{AttemptEvent, Transition};
 use onceover_engine::model::ids::{ConnId, Origin};
 use onceover_engine::model::key::DecisionCode;

@@ -1,8 +1,8 @@
 //! The adds of a turn, before they are recorded in the add log.
 
+use crate::add_log::LoggedAdd;
 use crate::common::client::Client;
 use crate::common::limits::LOGGED_OWNER_DATA_BYTES_MAX;
-use crate::observe::add_log::LoggedAdd;
 use onceover_engine::Engine;
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;

@@ -1,11 +1,11 @@
 //! Publishes feed events, webhook calls and metrics. Like responses, they are held until the turn is committed.
 
+use crate::add_log::sample_jobs::is_sample;
 use crate::common::client::{Client, INVALID_TOKEN, Problem, RATE_LIMITED};
 use crate::core::payloads::load_event;
 use crate::core::rule_cache::RuleCache;
 use crate::observe::event_feed::{EventFeed, FeedItem, without_data};
 use crate::observe::metrics::{LatencySample, Metrics};
-use crate::observe::sample_jobs::is_sample;
 use crate::webhook::delivery::WebhookDispatcher;
 use onceover_engine::Engine;
 use onceover_engine::api::effects::Effects;

@@ -1,7 +1,7 @@
 //! Logs and counts what the scripts of BullMQ and Bull have done.
 
 use super::Core;
-use crate::observe::scripted::ScriptEvent;
+use crate::add_log::scripted::ScriptEvent;
 use onceover_engine::time::Timestamp;
 use onceover_store::Storage;
 

@@ -1,8 +1,8 @@
 //! Serves the add log to clients (`ListAdds`, docs/dedup.md, "Commands and events").
 
+use crate::add_log::add_trace::owner_state;
+use crate::add_log::{AddEntry, LoggedAdd};
 use crate::common::explainer::Explainer;
-use crate::observe::add_log::{AddEntry, LoggedAdd};
-use crate::observe::add_trace::owner_state;
 use crate::observe::core_view::CoreView;
 use onceover_backend::QueueSystem;
 use onceover_backend::record::LoggedRequest;

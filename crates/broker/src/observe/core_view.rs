@@ -1,6 +1,6 @@
 //! Read-only access to the core between two turns, for queries from the UI.
 
-use crate::observe::add_log::AddLog;
+use crate::add_log::AddLog;
 use crate::observe::connections::ConnTable;
 use crate::observe::health::HealthNotices;
 use crate::observe::history::History;

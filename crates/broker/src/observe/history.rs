@@ -1,7 +1,7 @@
 //! Counts the activity in each queue, and saves it to the database every minute. Responses never wait for that, and a killed broker loses a
 //! minute of counts.
 
-use crate::observe::sample_jobs::is_sample_queue;
+use crate::add_log::sample_jobs::is_sample_queue;
 use onceover_engine::Engine;
 use onceover_engine::api::reply::Totals;
 use onceover_engine::model::history::{ALL_QUEUES, HISTORY_QUEUES_MAX, JobOutcome, Period, QueueSample, Series, Tally};

@@ -8,7 +8,7 @@ use crate::adds::row::row;
 use crate::adds::search::{Search, parse_query};
 use crate::query::core_access::run_search;
 use onceover_broker::BrokerHandle;
-use onceover_broker::observe::add_log::AddEntry;
+use onceover_broker::add_log::AddEntry;
 use onceover_engine::model::job_spec::Add;
 use onceover_engine::time::Timestamp;
 use onceover_explain::api::request::{AddsQuery, ExportFormat, ExportRequest};

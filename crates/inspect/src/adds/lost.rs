@@ -3,8 +3,8 @@
 use crate::query::data::job_data;
 use onceover_backend::Content;
 use onceover_broker::CoreView;
-use onceover_broker::observe::add_log::AddEntry;
-use onceover_broker::observe::scripted::ScriptedAdd;
+use onceover_broker::add_log::AddEntry;
+use onceover_broker::add_log::scripted::ScriptedAdd;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Blob;
 use onceover_engine::model::job_spec::Payload;

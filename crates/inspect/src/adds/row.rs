@@ -1,7 +1,7 @@
 //! The facts, list rows and responses of add log entries. Pagination is in `search.rs`.
 
 use onceover_backend::scripted::is_uuid;
-use onceover_broker::observe::add_log::{AddEntry, AddSource, LoggedAdd};
+use onceover_broker::add_log::{AddEntry, AddSource, LoggedAdd};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::fault::Fault;
 use onceover_engine::model::key::DecisionCode;

@@ -9,7 +9,7 @@ use crate::adds::row::{facts, short_row};
 use crate::query::core_access::{read_core, run_search};
 use crate::server::combine::join_notes;
 use onceover_backend::status::StatusList;
-use onceover_broker::observe::add_log::{AddEntry, AddLog, Category, Group};
+use onceover_broker::add_log::{AddEntry, AddLog, Category, Group};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job_spec::Payload;

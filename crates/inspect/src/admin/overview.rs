@@ -5,8 +5,8 @@ use crate::admin::clients;
 use crate::jobs::row::total_count;
 use crate::keys::health::Health;
 use crate::server::LocalServer;
+use onceover_broker::add_log::AddEntry;
 use onceover_broker::common::clock::Jump;
-use onceover_broker::observe::add_log::AddEntry;
 use onceover_broker::observe::health::{Event, HealthNotice};
 use onceover_broker::{BrokerHandle, BrokerStatus, CoreView, ListenError};
 use onceover_engine::model::key;
@@ -116,7 +116,7 @@ fn format_jump(by: Millis) -> String {
 }
 
 fn is_from_client(entry: &AddEntry) -> bool {
-    matches!(entry.source, onceover_broker::observe::add_log::AddSource::Client(_))
+    matches!(entry.source, onceover_broker::add_log::AddSource::Client(_))
 }
 
 /// Converts the engine's setting to the API type.

@@ -4,7 +4,7 @@ use crate::jobs::removed::PREFIX as REMOVED_PREFIX;
 use crate::query::core_access::{execute, read_core};
 use onceover_backend::JobState;
 use onceover_broker::BrokerHandle;
-use onceover_broker::observe::add_log::{AddEntry, AddLog};
+use onceover_broker::add_log::{AddEntry, AddLog};
 use onceover_engine::api::command::{Command, ScheduleCommand};
 use onceover_engine::model::schedule::{RunOutcome, Schedule, Timing};
 use onceover_explain::api::request::{ScheduleAct, SchedulesQuery, SchedulesSort};

@@ -10,7 +10,7 @@ use onceover_actions::patterns::Patterns;
 use onceover_actions::ui::RowSource;
 use onceover_backend::{Instant, Queue, Schedule, hash_of};
 use onceover_broker::CoreView;
-use onceover_broker::observe::add_log::AddEntry;
+use onceover_broker::add_log::AddEntry;
 use onceover_engine::model::schedule::Timing;
 use onceover_explain::api::view::ApiError;
 use onceover_inspect_remote::findings::Findings;

@@ -8,7 +8,7 @@ use crate::query::data::full_payload;
 use crate::query::local_key;
 use onceover_actions::ui::details::add::{AddValues, OpenedAdd, Present, follows_deferral, is_deferred};
 use onceover_backend::{Decision, Key};
-use onceover_broker::observe::add_log::AddEntry;
+use onceover_broker::add_log::AddEntry;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::key::FreedBy;

@@ -3,7 +3,7 @@
 use crate::core_backend::read;
 use onceover_backend::{Add, Content, Omission, Page, Pages, Result, async_trait};
 use onceover_broker::BrokerHandle;
-use onceover_broker::observe::add_log::{AddEntry, LoggedAdd};
+use onceover_broker::add_log::{AddEntry, LoggedAdd};
 use onceover_explain::text::decision::logged_sentence;
 use onceover_explain::text::words::visible;
 

@@ -13,7 +13,7 @@ use onceover_actions::why::recent::is_rule_key_with;
 use onceover_actions::why::server::Known;
 use onceover_backend::{Add, QueueName, async_trait};
 use onceover_broker::CoreView;
-use onceover_broker::observe::add_log::AddEntry;
+use onceover_broker::add_log::AddEntry;
 use onceover_engine::model::ids::JobId;
 use onceover_explain::api::result::add_not_found;
 use onceover_explain::api::view::ApiError;

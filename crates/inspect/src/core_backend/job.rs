@@ -8,7 +8,7 @@ use onceover_actions::ui::details::job::OpenedJob;
 use onceover_actions::ui::details::lifecycle::FirstWait;
 use onceover_backend::record::{Run, RunOutcome};
 use onceover_backend::{self as backend, Content, JobDetail, Result};
-use onceover_broker::observe::job_record::Worker;
+use onceover_broker::add_log::job_record::Worker;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Blob, FailureReason, Job, TimelineEntry};

@@ -8,7 +8,7 @@ use crate::query::key_alerts::KeyInspector;
 use crate::query::worker::worker;
 use crate::query::{self, local_key, local_queue};
 use onceover_actions::ui::details::key::OpenedKey;
-use onceover_broker::observe::add_log::AddEntry;
+use onceover_broker::add_log::AddEntry;
 use onceover_broker::{CoreView, canonical_json};
 use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::JobId;

@@ -7,7 +7,7 @@ use onceover_backend::{
     AddEdits, AddRequest, AddResult, Decision, Error, ErrorKind, Job, LogSelection, OriginalAdd, PreparedAdd,
     QueueName, Result,
 };
-use onceover_broker::observe::add_log::AddEntry;
+use onceover_broker::add_log::AddEntry;
 use onceover_broker::{BrokerHandle, CallResponse, CoreView};
 use onceover_client::{FlowPush, Push, add_key, original_of_logged};
 use onceover_engine::api::command::{Command, FlowCommand, ScheduleCommand};

@@ -4,7 +4,7 @@ use super::script::{self, ScriptedAdd};
 use super::send;
 use crate::query::core_access::{execute, read_core};
 use onceover_broker::BrokerHandle;
-use onceover_broker::observe::sample_jobs::{SAMPLE_TAG, is_sample, sample_jobs};
+use onceover_broker::add_log::sample_jobs::{SAMPLE_TAG, is_sample, sample_jobs};
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::api::reply::Reply;
 use onceover_engine::api::worker_command::{Ack, Claim, Fail, Pull, WorkerInfo};

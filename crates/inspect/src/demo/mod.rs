@@ -6,7 +6,7 @@ mod script;
 use crate::query::core_access::{broker_error, execute, read_core};
 use crate::server::LocalServer;
 use application::Application;
-use onceover_broker::observe::sample_jobs::{SAMPLE_PREFIX, is_sample_queue, sample_jobs};
+use onceover_broker::add_log::sample_jobs::{SAMPLE_PREFIX, is_sample_queue, sample_jobs};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand, PlannedChange, PlannedJob};
 use onceover_engine::api::reply::Reply;

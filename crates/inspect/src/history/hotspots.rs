@@ -4,7 +4,7 @@ use crate::query::core_access::read_core;
 use crate::server::LocalServer;
 use onceover_backend::KeyKind;
 use onceover_broker::CoreView;
-use onceover_broker::observe::add_log::Category;
+use onceover_broker::add_log::Category;
 use onceover_engine::api::view::{JobsQuery, ScanAction};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;

@@ -8,7 +8,7 @@ use onceover_actions::ui::details::job_values::JobValues;
 use onceover_actions::ui::details::lifecycle::FirstWait;
 use onceover_backend::Content;
 use onceover_backend::record::RunOutcome;
-use onceover_broker::observe::add_log::{AddEntry, LoggedAdd};
+use onceover_broker::add_log::{AddEntry, LoggedAdd};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::JobId;
 use onceover_explain::api::request::{JobsQuery, RemovedJobs};

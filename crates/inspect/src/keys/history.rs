@@ -3,7 +3,7 @@
 use crate::adds::row::row;
 use crate::query::core_access::read_core;
 use onceover_backend::{Job, System};
-use onceover_broker::observe::add_log::{AddEntry, AddSource};
+use onceover_broker::add_log::{AddEntry, AddSource};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Job as EngineJob;

@@ -5,7 +5,7 @@
 use crate::query::local_key;
 use onceover_backend::JobState;
 use onceover_broker::CoreView;
-use onceover_broker::observe::add_log::Category;
+use onceover_broker::add_log::Category;
 use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Job, StoredState};

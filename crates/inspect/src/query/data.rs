@@ -1,7 +1,7 @@
 //! Loads, searches and formats the payloads of jobs and logged adds.
 
 use onceover_broker::CoreView;
-use onceover_broker::observe::add_log::{AddEntry, LoggedAdd};
+use onceover_broker::add_log::{AddEntry, LoggedAdd};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job_spec::Payload;
 use onceover_explain::api::view::{Action, ActionStatus};

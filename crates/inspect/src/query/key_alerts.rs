@@ -6,7 +6,7 @@
 use crate::query::local_key;
 use onceover_backend::{Doubt, Key};
 use onceover_broker::CoreView;
-use onceover_broker::observe::sample_jobs::is_sample;
+use onceover_broker::add_log::sample_jobs::is_sample;
 use onceover_engine::api::view::{BlockerCache, QueueView};
 use onceover_engine::model::deduplication_rule::is_rule_key;
 use onceover_engine::model::ids::QueueId;

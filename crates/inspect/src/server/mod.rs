@@ -8,7 +8,7 @@ mod sync;
 use crate::query::core_access::read_core;
 use onceover_backend::{BoxFuture, Namesakes, QueueSystem};
 use onceover_broker::BrokerHandle;
-use onceover_broker::observe::add_log::{AddEntry, AddSource};
+use onceover_broker::add_log::{AddEntry, AddSource};
 use onceover_engine::model::ids::JobId;
 use onceover_explain::api::result::{bad_request, not_found};
 use onceover_explain::api::view::{ApiError, RedisPortView};

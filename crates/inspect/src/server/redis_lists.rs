@@ -6,7 +6,7 @@ use onceover_backend::{
     Add, Backend, Content, Error, ErrorKind, Job, JobField, JobState, JobsQuery, Key, KeyKind, Omission, Pages,
     QueueIdentity, QueueName, QueueSystem, Result,
 };
-use onceover_broker::observe::add_log::AddEntry;
+use onceover_broker::add_log::AddEntry;
 use onceover_explain::text::content::incomplete_note;
 use onceover_explain::text::decision::{advice, remote_sentence};
 use onceover_inspect_remote::Connection;

@@ -14,7 +14,7 @@ use crate::admin::rules;
 use crate::query::core_access::broker_error;
 use analysis::{Analysis, proposed_fields};
 use onceover_broker::BrokerHandle;
-use onceover_broker::observe::add_log::AddSource;
+use onceover_broker::add_log::AddSource;
 use onceover_explain::api::request::WhatIfQuery;
 use onceover_explain::api::result::not_found;
 use onceover_explain::api::scenario::Scenario;

@@ -2,7 +2,7 @@
 
 use crate::query::core_access::run_search;
 use crate::whatif::simulate::JobTimes;
-use onceover_broker::observe::add_log::{AddEntry, AddSource};
+use onceover_broker::add_log::{AddEntry, AddSource};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::deduplication_rule::{applies_to, is_rule_key};

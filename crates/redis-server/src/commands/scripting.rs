@@ -3,7 +3,7 @@
 use super::{Args, Executor, Outcome, is, subcommand_error};
 use crate::recorder::{PageRequest, PendingAdd, Record, finished_job, local_id, scheduled_add};
 use crate::state::{ScriptRun, State};
-use onceover_broker::observe::scripted::ScriptEvent;
+use onceover_broker::add_log::scripted::ScriptEvent;
 use onceover_engine::model::fault::Fault;
 use onceover_keyspace::{Error, Reply, number};
 use onceover_lua::{NO_SCRIPT, ScriptId};

@@ -4,7 +4,7 @@ use super::request::Request;
 use super::{Record, content, requested, text};
 use onceover_backend::JobState;
 use onceover_backend::trace::{Expiry, Library, OverwrittenJob};
-use onceover_broker::observe::scripted::ScriptedAdd;
+use onceover_broker::add_log::scripted::ScriptedAdd;
 use onceover_engine::model::key::DecisionCode as Code;
 use onceover_keyspace::{Bytes, Command, Keyspace, Reply, number};
 use std::num::NonZeroI64;

@@ -19,8 +19,8 @@ pub use page::PageRequest;
 pub(crate) use schedule::scheduled_add;
 
 use onceover_backend::{Content, QueueName, QueueSystem};
+use onceover_broker::add_log::scripted::ScriptedAdd;
 use onceover_broker::common::limits::ADD_LOG_PAYLOAD_BYTES_MAX;
-use onceover_broker::observe::scripted::ScriptedAdd;
 use std::sync::Arc;
 
 /// An add that lacks its queue, its client and its time.

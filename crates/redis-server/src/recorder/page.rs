@@ -2,9 +2,9 @@
 
 use onceover_backend::Content;
 use onceover_broker::BrokerHandle;
+use onceover_broker::add_log::scripted::ScriptedAdd;
+use onceover_broker::add_log::{AddEntry, AddLog};
 use onceover_broker::common::clock::wall_now;
-use onceover_broker::observe::add_log::{AddEntry, AddLog};
-use onceover_broker::observe::scripted::ScriptedAdd;
 use onceover_keyspace::Reply;
 use std::sync::Arc;
 

@@ -3,7 +3,7 @@
 use super::decision::Data;
 use super::request::find_prefix;
 use super::{Record, requested, text};
-use onceover_broker::observe::scripted::ScriptedAdd;
+use onceover_broker::add_log::scripted::ScriptedAdd;
 use onceover_engine::model::key::DecisionCode;
 use onceover_keyspace::{Bytes, Keyspace, Reply};
 use onceover_wire::msgpack::{Raw, Value};

@@ -4,7 +4,7 @@
 //! Intervals are aligned to the clock, not to a group's first add. Groups are ordered by their first add, and stop growing when their
 //! interval ends.
 
-use crate::observe::add_log::{AddEntry, LoggedAdd};
+use crate::add_log::{AddEntry, LoggedAdd};
 use hashbrown::{DefaultHashBuilder, HashMap};
 use onceover_engine::model::ids::JobId;
 use std::collections::VecDeque;

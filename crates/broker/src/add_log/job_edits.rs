@@ -1,8 +1,8 @@
 //! The edits of a job's payload, and the payload that each run received.
 
+use crate::add_log::job_record::{JobRecord, KeptValue, Worker};
+use crate::add_log::{AddEntry, AddSource};
 use crate::common::limits::{ADD_LOG_PAYLOAD_BYTES_MAX, RECORDED_EDITS_MAX, RECORDED_RUN_PAYLOAD_BYTES_MAX};
-use crate::observe::add_log::{AddEntry, AddSource};
-use crate::observe::job_record::{JobRecord, KeptValue, Worker};
 use onceover_backend::incidental::Differences;
 use onceover_backend::record::{PayloadEdit, Run};
 use onceover_backend::{Content, JobState};

@@ -1,13 +1,13 @@
 //! An indexed ring buffer of adds, oldest first. The log has two (`add_log.rs`), so each has gaps in its sequence numbers.
 
-use crate::observe::add_groups::{Group, GroupIndex, same};
-use crate::observe::add_log::{AddEntry, Category, LoggedAdd};
-use crate::observe::job_index::{JobIndex, Name};
-use crate::observe::job_record::JobStep;
-use crate::observe::scripted::ScriptedAdd;
-use crate::observe::scripted_index::ScriptedIndex;
-use crate::observe::ticks::TickIndex;
-use crate::observe::unsaved::{Saved, Unsaved};
+use crate::add_log::add_groups::{Group, GroupIndex, same};
+use crate::add_log::job_index::{JobIndex, Name};
+use crate::add_log::job_record::JobStep;
+use crate::add_log::scripted::ScriptedAdd;
+use crate::add_log::scripted_index::ScriptedIndex;
+use crate::add_log::ticks::TickIndex;
+use crate::add_log::unsaved::{Saved, Unsaved};
+use crate::add_log::{AddEntry, Category, LoggedAdd};
 use onceover_backend::trace::{JobEvent, JobEventKind};
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use std::collections::{BTreeSet, VecDeque};

@@ -6,7 +6,7 @@ mod verdict;
 
 pub(super) use index::StatusIndex;
 
-use crate::observe::add_log::{AddEntry, AddLog};
+use crate::add_log::{AddEntry, AddLog};
 use onceover_backend::Content;
 use onceover_backend::status::{AddStatus, NewerWork, StatusList, StatusReport};
 use parking_lot::MutexGuard;

@@ -1,8 +1,8 @@
 //! The record of a job, which belongs to the add that created it: its runs, its end, and what its removal would erase.
 
+use crate::add_log::AddSource;
+use crate::add_log::job_edits::{Edit, PayloadVersion};
 use crate::common::limits::{RECORDED_LOGS_MAX, RECORDED_RESULT_BYTES_MAX, RECORDED_RUNS_MAX, RECORDED_TEXT_BYTES_MAX};
-use crate::observe::add_log::AddSource;
-use crate::observe::job_edits::{Edit, PayloadVersion};
 use onceover_backend::JobState;
 use onceover_backend::record::{JobEnd, Run, RunOutcome};
 use onceover_backend::runs::{EndedRun, short_error};

@@ -1,6 +1,6 @@
 //! Counts the ticks of each schedule, so that a list can show them as one row. A tick is the add of a scheduled run.
 
-use crate::observe::add_log::{AddEntry, AddLog, AddSource};
+use crate::add_log::{AddEntry, AddLog, AddSource};
 use hashbrown::{DefaultHashBuilder, HashMap};
 use onceover_engine::model::key::DecisionCode;
 use std::hash::BuildHasher;

@@ -1,6 +1,6 @@
 //! Converts between the entries of the add log and their rows in the database.
 
-use crate::observe::add_log::{AddEntry, LoggedAdd};
+use crate::add_log::{AddEntry, LoggedAdd};
 use onceover_backend::Content;
 use onceover_store::StoredAdd;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Decides the statuses of related adds, by the table in docs/decisions.md.
 
 use super::evidence::{Digest, Encounter, Identity, scripted_job};
-use crate::observe::add_log::AddEntry;
+use crate::add_log::AddEntry;
 use hashbrown::HashMap;
 use onceover_backend::status::{AddStatus, Cause, StatusReport};
 use onceover_backend::trace::{Expiry, JobEventKind};

@@ -1,6 +1,6 @@
 //! Remembers the flushes of Redis databases, which delete jobs together with their entries in the add log.
 
-use crate::observe::add_log::AddLog;
+use crate::add_log::AddLog;
 use onceover_backend::record::Flush;
 use onceover_engine::time::Timestamp;
 

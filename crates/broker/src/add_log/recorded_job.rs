@@ -1,7 +1,7 @@
 //! Describes the job that an add created, from the add log alone.
 
-use crate::observe::add_log::{AddEntry, LoggedAdd};
-use crate::observe::job_record::{JobRecord, KeptValue, Worker};
+use crate::add_log::job_record::{JobRecord, KeptValue, Worker};
+use crate::add_log::{AddEntry, LoggedAdd};
 use onceover_backend::record::RecordedJob;
 use onceover_backend::{Content, scripted};
 use onceover_engine::model::key::Outcome;

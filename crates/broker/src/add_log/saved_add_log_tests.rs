@@ -1,9 +1,9 @@
 //! Tests that the add log survives a restart or a crash.
 
 use super::*;
+use crate::add_log::job_record::{JobStep, Worker};
+use crate::add_log::{AddSource, InvalidEntry, LoggedAdd};
 use crate::common::limits::ADD_LOG_ENTRIES_MAX;
-use crate::observe::add_log::{AddSource, InvalidEntry, LoggedAdd};
-use crate::observe::job_record::{JobStep, Worker};
 use onceover_engine::api::effects::{AddFacts, AddRecord, Decision};
 use onceover_engine::api::effects::{AttemptEvent, Transition};
 use onceover_engine::model::ids::{Generation, JobId, Origin};

@@ -1,7 +1,7 @@
 //! Tracks how one ring of the add log differs from the database. A new entry costs nothing here, because cursors find it.
 
-use crate::observe::add_log::{AddEntry, Category};
-use crate::observe::add_ring::Ring;
+use crate::add_log::add_ring::Ring;
+use crate::add_log::{AddEntry, Category};
 use std::collections::VecDeque;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,8 +1,8 @@
 //! Loads the stored add log in steps between turns, so that a full log does not delay the start. The adds and job events that arrive
 //! meanwhile are applied afterward, in their order.
 
-use crate::observe::add_log::AddLog;
-use crate::observe::stored_entry::decode;
+use crate::add_log::AddLog;
+use crate::add_log::stored_entry::decode;
 use onceover_engine::time::Timestamp;
 use onceover_store::{Storage, StoreError};
 

@@ -1,10 +1,10 @@
 //! The entries of the add log.
 
+use crate::add_log::job_record::JobRecord;
+use crate::add_log::scripted::ScriptedAdd;
+use crate::add_log::unsaved::Saved;
 use crate::common::client::Client;
 use crate::common::limits::ADD_LOG_PAYLOAD_BYTES_MAX;
-use crate::observe::job_record::JobRecord;
-use crate::observe::scripted::ScriptedAdd;
-use crate::observe::unsaved::Saved;
 use onceover_backend::scripted::client_label;
 use onceover_backend::trace::JobTrace;
 use onceover_engine::api::effects::AddRecord;

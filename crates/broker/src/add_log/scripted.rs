@@ -1,7 +1,7 @@
 //! What the scripts of BullMQ and Bull have done, as the Redis server reports it with each commit.
 
-use crate::observe::add_log::{AddEntry, AddSource, Category};
-use crate::observe::job_record::JobStep;
+use crate::add_log::job_record::JobStep;
+use crate::add_log::{AddEntry, AddSource, Category};
 use arcstr::ArcStr;
 use onceover_backend::record::Flush;
 use onceover_backend::trace::{Expiry, Library, OverwrittenJob, PreviousJob};

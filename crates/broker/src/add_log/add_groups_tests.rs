@@ -1,7 +1,7 @@
 //! Tests of add groups as the log grows, evicts entries and is cleared.
 
+use crate::add_log::{AddLog, AddSource, InvalidEntry, LoggedAdd};
 use crate::common::limits::ADD_LOG_ENTRIES_MAX;
-use crate::observe::add_log::{AddLog, AddSource, InvalidEntry, LoggedAdd};
 use onceover_engine::model::ids::Origin;
 use onceover_engine::time::Timestamp;
 use onceover_wire::request::RejectedAdd;

@@ -1,10 +1,10 @@
 //! Finds the add that created a job, and records the job's steps there. A job whose add has left the log is not recorded.
 
-use crate::observe::add_log::{AddEntry, AddLog, AddSource};
-use crate::observe::add_ring::Ring;
-use crate::observe::job_index::Name;
-use crate::observe::job_record::JobStep;
-use crate::observe::scripted::ScriptedJobEvent;
+use crate::add_log::add_ring::Ring;
+use crate::add_log::job_index::Name;
+use crate::add_log::job_record::JobStep;
+use crate::add_log::scripted::ScriptedJobEvent;
+use crate::add_log::{AddEntry, AddLog, AddSource};
 use onceover_backend::trace::{JobEvent, JobEventKind};
 use onceover_engine::api::effects::{AttemptEvent, Transition};
 use onceover_engine::model::ids::{ConnId, Generation};

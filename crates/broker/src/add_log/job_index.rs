@@ -1,6 +1,6 @@
 //! Finds the add that created a job, and the late duplicates of a key or job ID, without a scan of the add log.
 
-use crate::observe::add_log::{AddEntry, LoggedAdd};
+use crate::add_log::{AddEntry, LoggedAdd};
 use hashbrown::hash_map::Entry;
 use hashbrown::{DefaultHashBuilder, HashMap};
 use onceover_engine::model::ids::{Generation, JobId};

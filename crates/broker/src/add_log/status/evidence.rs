@@ -1,7 +1,7 @@
 //! Reduces a logged add of any library to the facts on which statuses depend.
 
-use crate::observe::add_log::{AddEntry, AddSource, LoggedAdd};
-use crate::observe::add_trace::{is_dropped, owner_state};
+use crate::add_log::add_trace::{is_dropped, owner_state};
+use crate::add_log::{AddEntry, AddSource, LoggedAdd};
 use onceover_backend::JobState;
 use onceover_backend::record::RunOutcome;
 use onceover_backend::status::AddStatus;

@@ -1,7 +1,7 @@
 //! Finds the stored job of a logged add after a crash, in the engine or among the rows of the Redis keyspace.
 
-use crate::observe::add_log::{AddEntry, AddLog};
-use crate::observe::scripted::ScriptedAdd;
+use crate::add_log::scripted::ScriptedAdd;
+use crate::add_log::{AddEntry, AddLog};
 use hashbrown::{HashMap, HashSet};
 use onceover_backend::JobState;
 use onceover_engine::Engine;

@@ -3,10 +3,10 @@
 //! Two facts cannot wait, so they are staged for the commit of the adds themselves: which sequence numbers may be in use, and that the
 //! stored log is behind. After a crash, numbering continues above those numbers, and the unsaved part becomes a [`LogGap`].
 
-use crate::observe::add_log::{AddEntry, AddLog};
-use crate::observe::add_log_loader::AddLogLoader;
-use crate::observe::stored_entry::encode;
-use crate::observe::unsaved::Saved;
+use crate::add_log::add_log_loader::AddLogLoader;
+use crate::add_log::stored_entry::encode;
+use crate::add_log::unsaved::Saved;
+use crate::add_log::{AddEntry, AddLog};
 use onceover_backend::record::{Flush, LogGap};
 use onceover_engine::time::{Millis, Timestamp};
 use onceover_store::{AddLogChange, Storage, StoreError, StoredAdd};

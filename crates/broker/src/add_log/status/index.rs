@@ -2,8 +2,8 @@
 
 use super::evidence::{Digest, Identity};
 use super::verdict::{Case, Coverage, Verdict, decide};
+use crate::add_log::{AddEntry, AddLog};
 use crate::common::limits::ADD_LOG_ENTRIES_MAX;
-use crate::observe::add_log::{AddEntry, AddLog};
 use hashbrown::{HashMap, HashSet};
 use onceover_backend::status::StatusList;
 use std::collections::{BTreeSet, VecDeque};

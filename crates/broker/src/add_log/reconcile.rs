@@ -1,8 +1,8 @@
 //! Brings the records of jobs up to date after a crash. Jobs are stored before each response and the log later, so the jobs are right.
 
-use crate::observe::add_log::{AddEntry, AddLog};
-use crate::observe::job_record::{JobRecord, JobStep, Worker};
-use crate::observe::stored_jobs::{Found, StoredJob, StoredJobs};
+use crate::add_log::job_record::{JobRecord, JobStep, Worker};
+use crate::add_log::stored_jobs::{Found, StoredJob, StoredJobs};
+use crate::add_log::{AddEntry, AddLog};
 use onceover_backend::JobState;
 use onceover_engine::time::Timestamp;
 

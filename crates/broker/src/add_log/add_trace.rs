@@ -1,10 +1,10 @@
 //! Gathers the same facts for the adds of every library. Recording stores only what would be lost, and reading derives the rest.
 
+use crate::add_log::add_ring::Ring;
+use crate::add_log::job_index::Name;
+use crate::add_log::scripted::{ScriptedAdd, options_to_json};
+use crate::add_log::{AddEntry, AddLog, AddSource, LoggedAdd};
 use crate::common::limits::LOGGED_OWNER_DATA_BYTES_MAX;
-use crate::observe::add_log::{AddEntry, AddLog, AddSource, LoggedAdd};
-use crate::observe::add_ring::Ring;
-use crate::observe::job_index::Name;
-use crate::observe::scripted::{ScriptedAdd, options_to_json};
 use onceover_backend::incidental::Differences;
 use onceover_backend::record::Run;
 use onceover_backend::trace::{

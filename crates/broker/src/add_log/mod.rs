@@ -4,17 +4,39 @@
 //! recorded after the commit, so the log never shows an effect that was undone. Adds without a key or custom ID are stored separately, so
 //! that a large import does not evict deduplicated adds.
 
+mod add_entry;
+mod add_groups;
+mod add_log_loader;
+mod add_ring;
+pub(crate) mod add_trace;
+mod flushes;
+pub mod job_edits;
+mod job_index;
+pub mod job_record;
+mod job_steps;
+mod reconcile;
+mod recorded_job;
+pub mod sample_jobs;
+pub(crate) mod saved_add_log;
+pub mod scripted;
+mod scripted_index;
+mod status;
+mod stored_entry;
+pub(crate) mod stored_jobs;
+mod ticks;
+mod unsaved;
+
+pub use crate::add_log::add_entry::{AddEntry, AddSource, Category, InvalidEntry, LoggedAdd};
+pub use crate::add_log::add_groups::Group;
+use crate::add_log::add_ring::Ring;
+use crate::add_log::add_trace::{is_late, link_scripted};
+use crate::add_log::job_record::JobStep;
+use crate::add_log::sample_jobs::is_sample;
+use crate::add_log::scripted::{ScriptedAdd, ScriptedJobEvent};
+use crate::add_log::unsaved::Saved;
 use crate::common::explainer::Explainer;
 use crate::common::limits::{ADD_LOG_BYTES_MAX, ADD_LOG_ENTRIES_MAX, ADD_LOG_PAYLOAD_BYTES_MAX};
 use crate::common::rate::Rate;
-pub use crate::observe::add_entry::{AddEntry, AddSource, Category, InvalidEntry, LoggedAdd};
-pub use crate::observe::add_groups::Group;
-use crate::observe::add_ring::Ring;
-use crate::observe::add_trace::{is_late, link_scripted};
-use crate::observe::job_record::JobStep;
-use crate::observe::sample_jobs::is_sample;
-use crate::observe::scripted::{ScriptedAdd, ScriptedJobEvent};
-use crate::observe::unsaved::Saved;
 use onceover_backend::Content;
 use onceover_backend::record::{Flush, LogGap};
 use onceover_engine::model::job_spec::Payload;
@@ -26,28 +48,28 @@ use std::sync::Arc;
 #[derive(Debug, Default)]
 pub struct AddLog {
     /// Adds without a key or custom ID.
-    pub(super) plain: Ring,
+    plain: Ring,
     /// Adds with a key or custom ID.
-    pub(super) keyed: Ring,
+    keyed: Ring,
     newest_seq: u64,
     /// How many sequence numbers were used for another database, or before the log was cleared.
-    pub(super) seq_offset: u64,
+    seq_offset: u64,
     rate: Rate,
     /// Oldest first.
-    pub(super) gaps: Vec<LogGap>,
+    gaps: Vec<LogGap>,
     /// Oldest first.
-    pub(super) flushes: Vec<Flush>,
+    flushes: Vec<Flush>,
     /// Increases whenever an entry is added or changed.
-    pub(super) changes: u64,
+    changes: u64,
     /// The stored entries must all be replaced.
-    pub(super) needs_rewrite: bool,
+    needs_rewrite: bool,
     /// The database has entries of a Redis database that was flushed, or of a removed sample application.
-    pub(super) has_flushed_rows: bool,
+    has_flushed_rows: bool,
     /// Indexed by `DecisionCode`.
     totals: [u64; DecisionCode::ALL.len()],
     pub(crate) explainer: Option<Explainer>,
     /// Queries update this while they read the log.
-    pub(super) statuses: parking_lot::Mutex<super::status::StatusIndex>,
+    statuses: parking_lot::Mutex<status::StatusIndex>,
 }
 
 /// Merges two iterators that are both in descending order of `seq`.
@@ -213,7 +235,7 @@ impl AddLog {
         &self.gaps[self.gaps.partition_point(is_evicted)..]
     }
 
-    pub(super) fn add_gap(&mut self, gap: LogGap) {
+    fn add_gap(&mut self, gap: LogGap) {
         if self.gaps.len() == GAPS_MAX {
             let oldest = self.gaps.remove(0);
             self.gaps[0] = LogGap { after: oldest.after, from: oldest.from, ..self.gaps[0] };
@@ -227,7 +249,7 @@ impl AddLog {
         [self.plain.last_evicted, self.keyed.last_evicted]
     }
 
-    pub(super) fn set_last_evicted(&mut self, [plain, keyed]: [u64; 2]) {
+    fn set_last_evicted(&mut self, [plain, keyed]: [u64; 2]) {
         self.plain.last_evicted = plain;
         self.keyed.last_evicted = keyed;
     }
@@ -298,7 +320,7 @@ impl AddLog {
 
     /// Evicts the oldest entries until the log is within its limits.
     #[inline]
-    pub(super) fn evict(&mut self) {
+    fn evict(&mut self) {
         while self.len() > ADD_LOG_ENTRIES_MAX || self.plain.bytes() + self.keyed.bytes() > ADD_LOG_BYTES_MAX {
             let evicted = (self.plain_exceeds_share() && self.plain.pop()) || self.keyed.pop() || self.plain.pop();
             if !evicted {
@@ -366,7 +388,7 @@ impl AddLog {
     }
 
     /// Restores an entry from before the restart, with its sequence number. Call this oldest first, before recording any add.
-    pub(super) fn restore(&mut self, mut entry: AddEntry, now: Timestamp) {
+    fn restore(&mut self, mut entry: AddEntry, now: Timestamp) {
         self.skip_to(entry.seq - 1);
         self.newest_seq = entry.seq;
         entry.saved = Saved::Current;
@@ -379,7 +401,7 @@ impl AddLog {
     }
 
     /// Leaves the sequence numbers up to `seq` unused.
-    pub(super) fn skip_to(&mut self, seq: u64) {
+    fn skip_to(&mut self, seq: u64) {
         let skipped = seq.saturating_sub(self.newest_seq);
         self.newest_seq += skipped;
         self.seq_offset += skipped;
