@@ -4,7 +4,7 @@
 
 use keyring_core::api::CredentialStoreApi;
 use keyring_core::{Entry, Error};
-use onceover_inspect_remote::{Keychain, KeychainFuture};
+use onceover_backend_view::{Keychain, KeychainFuture};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Semaphore, oneshot};

@@ -1,7 +1,7 @@
 //! The Tauri commands that the UI calls for requests and change notifications.
 
 use crate::app_state::{AppState, BrokerView};
-use onceover_explain::api::view::{ApiError, Changed};
+use onceover_views::api::view::{ApiError, Changed};
 use serde_json::Value;
 use tauri::ipc::Channel;
 use tauri::{Builder, Runtime, State};

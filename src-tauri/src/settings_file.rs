@@ -4,8 +4,8 @@
 use onceover_args::desktop::Launch;
 use onceover_broker::common::config::DedupWindow;
 use onceover_broker::{BrokerConfig, DataLocation};
-use onceover_explain::api::view::DedupWindow as SavedWindow;
 use onceover_inspect::{SaveSettings, SavedSettings};
+use onceover_views::api::view::DedupWindow as SavedWindow;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -12,7 +12,7 @@ from kit.broker import Broker
 from kit.file_clock import FileClock
 from kit.rest import Client
 
-ROWS = Path(__file__).parents[2] / "crates/explain/src/rows"
+ROWS = Path(__file__).parents[2] / "crates/views/src/rows"
 HOUR = 3_600_000
 # The `select` fixture replaces HOUR_AGO and SLOWEST.
 TERMS = {

@@ -13,7 +13,7 @@ from kit.broker import ROOT
 
 NODE_MODULES = Path(ROOT, "tests/attach/npm/node_modules")
 SCRIPT_FOLDERS = [NODE_MODULES / "bullmq5/dist/cjs/scripts", NODE_MODULES / "bullmq6/dist/cjs/scripts", NODE_MODULES / "bull4/lib/scripts",
-                  NODE_MODULES / "bull3/lib/commands", Path(ROOT, "crates/bullmq/src")]
+                  NODE_MODULES / "bull3/lib/commands", Path(ROOT, "crates/backend-bullmq/src")]
 SCENARIOS = {
     "bullmq5": "order deduplication retries flows schedulers rateLimit stalled events maintenance",
     "bullmq6": "order deduplication retries flows schedulers rateLimit stalled events maintenance",

@@ -3,7 +3,7 @@
 The first rule with a matching pattern applies, and `*` also matches `/`. A rule lists stages, groups, files in `tests`, and single Rust
 tests as `unit::NAME`. A Python file in `tests` needs no rule, because its imports decide. Any other path selects everything.
 
-Almost every test passes through the UI or `crates/explain`. Their rules list the stages that check that code, not all that run it.
+Almost every test passes through the UI or `crates/views`. Their rules list the stages that check that code, not all that run it.
 """
 ALWAYS = "tidy"
 LINTS = {
@@ -55,7 +55,7 @@ RULES = [
     ("crates/*_tests.rs src-tauri/*_tests.rs", "unit"),
     ("crates/sim/src/* fuzz/src/* fuzz/tests/* fuzz/corpus/*", "simulations rustdoc"),
     ("crates/bench/src/*", "instructions rustdoc"),
-    ("crates/explain/src/*",
+    ("crates/views/src/*",
      f"{RUST} cli http one-server browser redis-server sentences reasons conformance attach-checks attach-verdicts previews agreement check"),
     ("src-tauri/src/*", f"{RUST} window desktop ends maintenance install"),
 

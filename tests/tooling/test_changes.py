@@ -63,7 +63,7 @@ def test_a_wrong_commit_is_an_error(clone, commit):
 
 
 @pytest.mark.parametrize("path", [
-    "Cargo.lock", "crates/engine/src/lib.rs", "crates/explain/Cargo.toml", "ui/package.json", "tests/conftest.py", "tests/stages.py",
+    "Cargo.lock", "crates/engine/src/lib.rs", "crates/views/Cargo.toml", "ui/package.json", "tests/conftest.py", "tests/stages.py",
     "tests/kit/page.py", "tests/attach/servers.py", "tests/attach/program.js", "tests/unused.py",
 ])
 def test_shared_and_unknown_paths_select_everything(path):

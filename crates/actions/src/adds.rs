@@ -9,9 +9,9 @@ use onceover_backend::{
 };
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::time::Millis;
-use onceover_explain::text::decision::{add_result_sentence, predicted_sentences};
-use onceover_explain::text::status::{older_payload_warning, redundant_replay_note};
-use onceover_explain::text::words::{code, exact_duration, visible, visible_sentence};
+use onceover_views::text::decision::{add_result_sentence, predicted_sentences};
+use onceover_views::text::status::{older_payload_warning, redundant_replay_note};
+use onceover_views::text::words::{code, exact_duration, visible, visible_sentence};
 use serde::de::IgnoredAny;
 
 /// The result of an add or a replay.

@@ -5,8 +5,8 @@ use crate::patterns::ids::ANY;
 use onceover_backend::{
     Backend, BoxFuture, Error, ErrorKind, Job, JobAction, JobChange, JobState, JobsQuery, Result, budget::BATCH_SIZE,
 };
-use onceover_explain::text::content::incomplete_note;
-use onceover_explain::text::words::{code, count};
+use onceover_views::text::content::incomplete_note;
+use onceover_views::text::words::{code, count};
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 /// The part of each payload that is kept for the preview.

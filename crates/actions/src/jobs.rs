@@ -6,8 +6,8 @@ use onceover_backend::{
     Backend, ChangeJobs, Error, Guarded, Job, JobAction, JobChange, JobDetail, JobLinks, JobState, Outcome, Plan,
     Refusal, Selection, System,
 };
-use onceover_explain::api::bulk::{BulkAction, BulkSummary};
-use onceover_explain::text::words::{self, visible};
+use onceover_views::api::bulk::{BulkAction, BulkSummary};
+use onceover_views::text::words::{self, visible};
 
 /// Whether a retry includes completed jobs. Running one again repeats its effects, so the user must have asked for that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,7 +83,7 @@ pub async fn plan(
 
 /// Returns the sentences of a preview about a plan's consequences and the jobs that it skips.
 pub fn notes(plan: &ChangeJobs) -> Vec<String> {
-    onceover_explain::text::plan::notes(&plan.targets, &plan.skipped, |job| job.id.clone())
+    onceover_views::text::plan::notes(&plan.targets, &plan.skipped, |job| job.id.clone())
 }
 
 /// Applies a plan's change to each of its jobs that has not changed since it was read.

@@ -6,8 +6,8 @@ use onceover_backend::{
     ReleaseKeys, RestoreKeys, Verdict,
 };
 use onceover_connect::ServerUrl;
-use onceover_explain::text::words::visible;
-use onceover_explain::text::{key, shell};
+use onceover_views::text::words::visible;
+use onceover_views::text::{key, shell};
 
 /// What a release does with an add that is deferred until the key's owner finishes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

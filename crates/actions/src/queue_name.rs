@@ -1,7 +1,7 @@
 //! Checks a queue name that a user typed, so that a misspelled name is an error instead of an empty result.
 
 use onceover_backend::{Backend, Error, ErrorKind, QueueIdentity, QueueName};
-use onceover_explain::text::words::code;
+use onceover_views::text::words::code;
 
 const SUGGESTIONS_MAX: usize = 3;
 /// A name is similar if at most one in this many of its characters is wrong.

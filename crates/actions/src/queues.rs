@@ -4,9 +4,9 @@ use crate::queue_name;
 use crate::report::stop_note;
 use onceover_activity::Change;
 use onceover_backend::{Backend, CleanJobs, Cleaned, Cleanup, Error, ErrorKind, JobState, Queue};
-use onceover_explain::changes::queues::{STILL_NEEDED, leftover_note};
-use onceover_explain::text::key::millis;
-use onceover_explain::text::words::{exact_duration, plural};
+use onceover_views::changes::queues::{STILL_NEEDED, leftover_note};
+use onceover_views::text::key::millis;
+use onceover_views::text::words::{exact_duration, plural};
 
 /// Reads a queue in order to change it. Also returns a warning if the server does not list the queue.
 ///

@@ -1,7 +1,7 @@
 //! Recognizes a key or job ID that was copied from Redis, where its name starts with its queue.
 
 use onceover_backend::{Backend, QueueIdentity, QueueName};
-use onceover_explain::text::words::code;
+use onceover_views::text::words::code;
 
 /// Returns the key or job ID in a name such as `bull:mail:de:KEY` or `bull:mail:ID`, which may be quoted as by `redis-cli`.
 pub fn parse(queue: &QueueName, text: &str) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use onceover_activity::Ending;
 use onceover_backend::{Error, ErrorKind, Outcome};
-use onceover_explain::text::words::plural;
+use onceover_views::text::words::plural;
 
 /// What happened to each target of an action. An error or an unknown outcome stops the action, and the remaining targets are in no
 /// list.

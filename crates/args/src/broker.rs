@@ -8,8 +8,8 @@ use onceover_broker::common::config::{
     BrokerConfig, DataLocation, DedupWindow, data_file, default_data_folder, parse_completed_max,
     parse_connections_max, parse_host, parse_path, parse_port, tls_files,
 };
-use onceover_explain::text::decision::logged_sentence;
 use onceover_maintenance::TargetFlags;
+use onceover_views::text::decision::logged_sentence;
 use std::net::IpAddr;
 
 /// The environment variables that both programs read, for their help pages.
@@ -171,7 +171,7 @@ impl BrokerFlags {
             connection: environment::connection_settings(env)?,
             webhooks: environment::webhook_settings(env)?,
             dedup_window: self.dedup_window.unwrap_or(defaults.dedup_window),
-            explainer: Some(Explainer { why: logged_sentence, command: onceover_explain::compose::send::command }),
+            explainer: Some(Explainer { why: logged_sentence, command: onceover_views::compose::send::command }),
             serves_redis: !self.no_redis,
             ..defaults
         })

@@ -4,7 +4,7 @@ use crate::Result;
 use crate::queue::parse_max_wait;
 use crate::server::{ServerArgs, parse_queue};
 use clap::Args;
-use onceover_explain::rows::finding::Code;
+use onceover_views::rows::finding::Code;
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct CheckOptions {

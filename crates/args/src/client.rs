@@ -11,7 +11,7 @@ use crate::server::{ServerArgs, parse_queue};
 use crate::{Env, Result};
 use clap::{Args, Subcommand};
 use onceover_backend::{JobChange, JobState, NewJob};
-use onceover_explain::text::duration::parse_duration;
+use onceover_views::text::duration::parse_duration;
 
 use onceover_connect::ServerUrl;
 use serde_json::{Value, json};

@@ -6,8 +6,8 @@ use crate::client::{ChangeArgs, Operation};
 use crate::server::{ServerArgs, parse_queue};
 use clap::Args;
 use onceover_backend::{JobChange, JobState};
-use onceover_explain::query::filter::Filter;
-use onceover_explain::rows::job::FIELDS;
+use onceover_views::query::filter::Filter;
+use onceover_views::rows::job::FIELDS;
 use std::num::NonZeroUsize;
 
 const LIMIT_DEFAULT: usize = 100;

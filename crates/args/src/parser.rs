@@ -4,7 +4,7 @@ use crate::{Exit, Result};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgAction, Command, FromArgMatches};
 use onceover_broker::common::config::redact;
-use onceover_explain::text::duration::parse_duration;
+use onceover_views::text::duration::parse_duration;
 use std::error::Error as _;
 
 /// Parses the arguments after the program name, and converts them with `resolve`, whose errors are shown like clap's.

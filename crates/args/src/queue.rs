@@ -5,7 +5,7 @@ use crate::choice::parse_state;
 use crate::server::{ServerArgs, parse_queue};
 use clap::Args;
 use onceover_backend::{Cleanup, JobState, NewJob};
-use onceover_explain::text::duration::parse_duration;
+use onceover_views::text::duration::parse_duration;
 
 /// The queue to change, and how to confirm and report the change.
 #[derive(Debug, PartialEq, Eq)]

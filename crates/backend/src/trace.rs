@@ -1,4 +1,4 @@
-//! The facts behind an add's decision, in the same form for every library. `onceover-explain` turns them into reasons and advice.
+//! The facts behind an add's decision, in the same form for every library. `onceover-views` turns them into reasons and advice.
 
 use crate::record::JobEnd;
 use crate::{Content, Dedup, JobState, System};

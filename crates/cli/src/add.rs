@@ -8,9 +8,9 @@ use onceover_args::client::{ReplayOf, ReplayOptions};
 use onceover_args::queue::QueueOptions;
 use onceover_backend::{AddJob, Backend, Error, ErrorKind, Guarded, NewJob, QueueName};
 use onceover_connect::ServerUrl;
-use onceover_explain::text::decision::predicted_sentences;
-use onceover_explain::text::{shell, visible};
 use onceover_terminal::{self as terminal, Prompt};
+use onceover_views::text::decision::predicted_sentences;
+use onceover_views::text::{shell, visible};
 use serde_json::json;
 use std::io::{self, Read};
 

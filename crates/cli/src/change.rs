@@ -12,10 +12,10 @@ use onceover_backend::{
     Refusal, Selection, Target,
 };
 use onceover_connect::ServerUrl;
-use onceover_explain::query::limits::SAMPLE_ROWS;
-use onceover_explain::text::visible;
-use onceover_explain::text::words::plural;
 use onceover_terminal as terminal;
+use onceover_views::query::limits::SAMPLE_ROWS;
+use onceover_views::text::visible;
+use onceover_views::text::words::plural;
 use serde_json::json;
 use std::collections::{HashMap, HashSet};
 

@@ -5,7 +5,7 @@ use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress};
 use onceover_actions::queues as actions;
 use onceover_args::queue::{CleanOptions, QueueOptions};
 use onceover_backend::{Backend, Capability, Cleaned, Cleanup, Error, ErrorKind, Guarded, Queue, SetPaused};
-use onceover_explain::changes::job_names::ids_sentence;
+use onceover_views::changes::job_names::ids_sentence;
 use serde_json::json;
 
 pub async fn set_paused(backend: &Guarded, args: &QueueOptions, is_paused: bool) -> Result<u8, Error> {

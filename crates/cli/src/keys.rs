@@ -8,9 +8,9 @@ use onceover_backend::{
     Verdict,
 };
 use onceover_connect::AllQueues;
-use onceover_explain::text::key::{assumption, holder, summary, time_left};
-use onceover_explain::text::queue_health::{describe, is_owner_ready};
 use onceover_terminal::{self as terminal, Style, Text};
+use onceover_views::text::key::{assumption, holder, summary, time_left};
+use onceover_views::text::queue_health::{describe, is_owner_ready};
 use serde::Serialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,7 +3,7 @@
 use crate::{FAILURE, progress, scan_progress};
 use onceover_actions::queue_name;
 use onceover_backend::{Backend, Error, Omission, Page, Pages, System, other_libraries};
-use onceover_explain::text::content::{incomplete_note, undecided_note};
+use onceover_views::text::content::{incomplete_note, undecided_note};
 
 /// Returns whether a row matches, or `None` if that depends on an unknown value.
 type Decide<T> = Box<dyn Fn(&T) -> Option<bool> + Send + Sync>;

@@ -8,10 +8,10 @@ use onceover_backend::{
     Backend, Error, Gap, JobState, Omission, Page, Pages, Queue, QueueHealth, QueueStatus, System, async_trait,
 };
 use onceover_connect::{AllQueues, ServerUrl};
-use onceover_explain::text::queue::unknown_workers_reason;
-use onceover_explain::text::queue_health::{UNRECORDED_RUNS, describe, label};
-use onceover_explain::text::shell;
 use onceover_terminal::{self as terminal, Style, Text};
+use onceover_views::text::queue::unknown_workers_reason;
+use onceover_views::text::queue_health::{UNRECORDED_RUNS, describe, label};
+use onceover_views::text::shell;
 use serde_json::{Map, Value, json};
 
 /// Lists all queues, or those with a name, together with their troubled schedules.

@@ -6,9 +6,9 @@ use onceover_actions::recovery::{Options, Progress, Recovery, require_add_log};
 use onceover_args::client::RecoverOptions;
 use onceover_backend::status::{AddStatus, StatusList};
 use onceover_backend::{Add, AddsMode, Backend, Error, ErrorKind, Guarded};
-use onceover_explain::query::limits::SAMPLE_ROWS;
-use onceover_explain::text::{plural, visible};
 use onceover_terminal::{self as terminal, Prompt};
+use onceover_views::query::limits::SAMPLE_ROWS;
+use onceover_views::text::{plural, visible};
 use serde_json::json;
 
 pub async fn recover(backend: &Guarded, args: &RecoverOptions) -> Result<u8, Error> {

@@ -8,8 +8,8 @@ use onceover_actions::{ActionError, keys as actions};
 use onceover_args::client::ReleaseOptions;
 use onceover_backend::{Backend, Error, Guarded};
 use onceover_connect::ServerUrl;
-use onceover_explain::text::key::holder;
-use onceover_explain::text::visible;
+use onceover_views::text::key::holder;
+use onceover_views::text::visible;
 use serde_json::json;
 
 pub async fn release(

@@ -5,10 +5,10 @@ use crate::{CHANGED, FAILURE, is_confirmed, note, progress};
 use onceover_args::client::RuleAction;
 use onceover_backend::{Error, ErrorKind, explain_rejection};
 use onceover_connect::{RuleClient, ServerUrl, open_rules};
-use onceover_explain::text::rule::{CHANGED_AFTER_PREVIEW, DeduplicationRule, release_warning, sentence};
-use onceover_explain::text::visible;
-use onceover_explain::text::words::plural;
 use onceover_terminal as terminal;
+use onceover_views::text::rule::{CHANGED_AFTER_PREVIEW, DeduplicationRule, release_warning, sentence};
+use onceover_views::text::visible;
+use onceover_views::text::words::plural;
 use serde_json::Value;
 
 pub async fn run(

@@ -3,13 +3,13 @@
 use crate::listing::Listing;
 use onceover_args::jobs::SearchText;
 use onceover_backend::{Add, AddsMode, Backend, Error, Instant, Job, JobIdScope, JobSearch, JobsQuery, Key, QueueName};
-use onceover_explain::api::view::{ApiError, SearchMatch};
-use onceover_explain::query::filter::{Filter, Row, exact_key_filter};
-use onceover_explain::query::filter_times::{TimeZone, with_utc_offsets};
-use onceover_explain::rows::names::Names;
-use onceover_explain::rows::values::Queue as QueueLabel;
-use onceover_explain::rows::{add, job, key, remote};
-use onceover_explain::text::visible;
+use onceover_views::api::view::{ApiError, SearchMatch};
+use onceover_views::query::filter::{Filter, Row, exact_key_filter};
+use onceover_views::query::filter_times::{TimeZone, with_utc_offsets};
+use onceover_views::rows::names::Names;
+use onceover_views::rows::values::Queue as QueueLabel;
+use onceover_views::rows::{add, job, key, remote};
+use onceover_views::text::visible;
 use std::sync::Arc;
 
 /// The [`Error::field`] of an invalid search, which is a usage error.

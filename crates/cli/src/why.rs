@@ -6,9 +6,9 @@ use onceover_actions::why::{Answer, ask, to_json};
 use onceover_args::client::WhyOptions;
 use onceover_backend::{Backend, Error, ErrorKind, QueueName, QueueSystem, System};
 use onceover_connect::{AllQueues, ServerUrl};
-use onceover_explain::api::view::{Diagnosis, Fix, FixAction, RecentAdd, Why};
-use onceover_explain::text::diagnosis::add_doubts;
 use onceover_terminal::{self as terminal, Style, Text};
+use onceover_views::api::view::{Diagnosis, Fix, FixAction, RecentAdd, Why};
+use onceover_views::text::diagnosis::add_doubts;
 
 /// Answers for each queue with this name, starting with those that are blocked.
 pub async fn ask_all(server: &AllQueues, address: &ServerUrl, queue: &str, text: &str) -> Result<Vec<Answer>, Error> {

@@ -1,9 +1,9 @@
 //! Formats the workers of BullMQ and Bull queues, for `onceoverd queues` and MCP.
 
 use onceover_backend::{Queue, WorkerConnection};
-use onceover_explain::text::queue::describe_worker;
-use onceover_explain::text::words::visible;
 use onceover_terminal as terminal;
+use onceover_views::text::queue::describe_worker;
+use onceover_views::text::words::visible;
 use serde_json::{Value, json};
 
 /// The most workers of one queue that a summary names.

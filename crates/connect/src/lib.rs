@@ -19,7 +19,7 @@ mod survey;
 
 pub use all_queues::{AllQueues, NamedQueue};
 pub use detect::{Detected, detect};
-pub use onceover_client::RuleClient;
+pub use onceover_backend_bunqueue::RuleClient;
 pub use onceover_tls::TlsOptions;
 pub use problem::{Field, Problem};
 pub use server_url::{AddressError, Protocol, Secrets, ServerUrl};
@@ -27,8 +27,8 @@ pub use survey::{Survey, survey};
 
 use crate::server_url::{HostPort, Server};
 use onceover_backend::{BoxFuture, Error, ErrorKind, Guarded, Result, Writer};
-use onceover_bullmq::{BullMq, Endpoint, Login, Settings};
-use onceover_client::{BrokerBackend, Client, Link, Security};
+use onceover_backend_bullmq::{BullMq, Endpoint, Login, Settings};
+use onceover_backend_bunqueue::{BrokerBackend, Client, Link, Security};
 use std::sync::Arc;
 
 pub const REDIS_PORT: u16 = 6379;
@@ -37,7 +37,7 @@ const BROKER_PORT: u16 = 6789;
 /// The typed settings that an address stands for.
 enum Target {
     Redis(Settings),
-    Broker(onceover_client::Address),
+    Broker(onceover_backend_bunqueue::Address),
 }
 
 /// Connects to a server. The connection is read-only until [`Guarded::set_write_access`] is called.
@@ -69,7 +69,7 @@ pub async fn open_rules(url: &ServerUrl) -> Result<RuleClient> {
 }
 
 /// Returns the protocol client's settings for a broker, or `None` for another kind of server. Fails if a link is incomplete.
-pub fn broker_address(url: &ServerUrl) -> Result<Option<onceover_client::Address>> {
+pub fn broker_address(url: &ServerUrl) -> Result<Option<onceover_backend_bunqueue::Address>> {
     Ok(if let Target::Broker(address) = target(url)? { Some(address) } else { None })
 }
 
@@ -84,13 +84,13 @@ fn target(url: &ServerUrl) -> Result<Target> {
             let at = HostPort { port: at.port.or(Some(BROKER_PORT)), ..at }.to_string();
             let security =
                 tls.map_or(if url.is_loopback_broker { Security::Detect } else { Security::Plain }, Security::Tls);
-            return Ok(Target::Broker(onceover_client::Address::Clients { at, token: password, security }));
+            return Ok(Target::Broker(onceover_backend_bunqueue::Address::Clients { at, token: password, security }));
         }
         Server::Link(link) => {
             let field = |name| server_url::link_field(&link, name).filter(|value| !value.is_empty());
             let token = field("token").or(password.as_deref());
             let link = Link::new(&link, token, server_url::link_field(&link, "cert"), tls.unwrap_or_default())?;
-            return Ok(Target::Broker(onceover_client::Address::Http(link)));
+            return Ok(Target::Broker(onceover_backend_bunqueue::Address::Http(link)));
         }
     };
     if url.lacks_sentinel_password() {

@@ -26,7 +26,11 @@ fn redis_addresses_get_default_values() {
 #[test]
 fn broker_addresses_carry_their_token() {
     let tcp = |at: &str, token: Option<&str>, security| {
-        Ok(Some(onceover_client::Address::Clients { at: at.to_owned(), token: token.map(str::to_owned), security }))
+        Ok(Some(onceover_backend_bunqueue::Address::Clients {
+            at: at.to_owned(),
+            token: token.map(str::to_owned),
+            security,
+        }))
     };
     assert_eq!(broker_address(&parse(" bunqueue://queue.example\n")), tcp("queue.example:6789", None, Security::Plain));
     assert_eq!(
@@ -46,7 +50,9 @@ fn broker_addresses_carry_their_token() {
 #[test]
 fn links_need_a_token_and_a_complete_certificate() {
     let url = parse(&format!(" https://ada:pw@queue.example:6790/jobs?a=b#token=t0,cert={}\n", "ab".repeat(32)));
-    let Ok(Some(onceover_client::Address::Http(link))) = broker_address(&url) else { panic!("{url} is not a link") };
+    let Ok(Some(onceover_backend_bunqueue::Address::Http(link))) = broker_address(&url) else {
+        panic!("{url} is not a link")
+    };
     assert_eq!((link.endpoint().as_str(), link.token.as_str()), ("https://queue.example:6790/jobs", "t0"));
     assert_eq!(link.host(), "queue.example:6790");
     for (text, expected) in [

@@ -12,6 +12,7 @@ use onceover_activity::{ActivityLog, Location, Source};
 use onceover_args::USAGE;
 use onceover_args::daemon::{self, Action, Settings, UiPort};
 use onceover_args::health::HealthCheck;
+use onceover_backend_view::Connections;
 use onceover_broker::common::config::default_data_folder;
 use onceover_broker::http_config::RemoteAccess;
 use onceover_broker::signals::{SignalAction, Signals};
@@ -21,7 +22,6 @@ use onceover_broker::{
 use onceover_connect::ServerUrl;
 use onceover_http::{Access, HttpConfig, HttpServer, ReadyLine, Sockets};
 use onceover_inspect::{HttpHost, Inspector, LocalServer, Settings as UiSettings};
-use onceover_inspect_remote::Connections;
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
 use onceover_redis_server as redis;
 use onceover_terminal as terminal;

@@ -10,10 +10,10 @@ use crate::keys::{self, alert_groups};
 use crate::query::core_access::read_core;
 use crate::{adds, jobs, whatif};
 use onceover_actions::ui::{self, details};
-use onceover_explain::api::request::{BrokerAction, BrokerQuery, JobSelection, QueueAction, QueueQuery, QueueRef};
-use onceover_explain::api::result::Outcome;
-use onceover_explain::api::view::{Action, ApiError, Reply, SettingChange};
 use onceover_playground as playground;
+use onceover_views::api::request::{BrokerAction, BrokerQuery, JobSelection, QueueAction, QueueQuery, QueueRef};
+use onceover_views::api::result::Outcome;
+use onceover_views::api::view::{Action, ApiError, Reply, SettingChange};
 
 impl Inspector {
     /// Answers for bunqueue's queues. The add log, the overview, the history and the alerts cover all queues.
@@ -51,7 +51,7 @@ impl Inspector {
                 Reply::JobsPreview(ui::jobs::preview(self.rows()?, action, jobs).await?)
             }
             QueueQuery::ReadAdd { text, origin } => {
-                Reply::AddRead(onceover_explain::compose::check::parse_command(&text, origin).into())
+                Reply::AddRead(onceover_views::compose::check::parse_command(&text, origin).into())
             }
             QueueQuery::Draft { seq, id } => Reply::Draft(Box::new(ui::adds::draft(self.rows()?, seq, id).await?)),
             QueueQuery::ReplayFlowPreview { seq } => {
@@ -72,10 +72,7 @@ impl Inspector {
             }
             QueueQuery::Flow { id } => Reply::Flow({
                 let rows = self.rows()?;
-                ui::flows::view(
-                    rows,
-                    &ui::flows::read(rows, &id, onceover_explain::query::limits::FLOW_JOBS_MAX).await?,
-                )
+                ui::flows::view(rows, &ui::flows::read(rows, &id, onceover_views::query::limits::FLOW_JOBS_MAX).await?)
             }),
             QueueQuery::History(query) => {
                 Reply::History(Box::new(self.alerts.history(self.local_server()?, &self.health, query).await?))

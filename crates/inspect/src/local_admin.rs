@@ -5,11 +5,11 @@ use crate::local_queries::system_of;
 use crate::query::core_access::read_core;
 use onceover_actions::ui;
 use onceover_backend::QueueSystem::{BullMq, Bunqueue};
-use onceover_explain::api::request::{BrokerAction, BrokerQuery, ScheduleAct, ScheduleVerb};
-use onceover_explain::api::result::{not_found, refused};
-use onceover_explain::api::view::{Action, ActionResult, ApiError, ApiErrorCode, RefusalCode, SettingChange};
-use onceover_explain::rows::values::split_qualified_id;
-use onceover_explain::text::words::{code, queue_name};
+use onceover_views::api::request::{BrokerAction, BrokerQuery, ScheduleAct, ScheduleVerb};
+use onceover_views::api::result::{not_found, refused};
+use onceover_views::api::view::{Action, ActionResult, ApiError, ApiErrorCode, RefusalCode, SettingChange};
+use onceover_views::rows::values::split_qualified_id;
+use onceover_views::text::words::{code, queue_name};
 
 fn bunqueue_only(feature: &str, queue: &str) -> String {
     format!("Only bunqueue queues support {feature}, and {} is a BullMQ or Bull queue.", code(queue_name(queue)))

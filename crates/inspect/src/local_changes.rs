@@ -7,9 +7,9 @@ use crate::query::core_access::read_core;
 use crate::server::combine;
 use crate::server::merge::PerSource;
 use onceover_backend::QueueSystem::{self, Bunqueue};
-use onceover_explain::api::request::{JobSelection, KeyRef, KeySelection, QueueAction, QueueQuery, Request};
-use onceover_explain::api::result::{Outcome, bad_request, refused};
-use onceover_explain::api::view::{
+use onceover_views::api::request::{JobSelection, KeyRef, KeySelection, QueueAction, QueueQuery, Request};
+use onceover_views::api::result::{Outcome, bad_request, refused};
+use onceover_views::api::view::{
     Action, ActionResult, ApiError, ApiErrorCode, JobsPreview, KeysPreview, RefusalCode, Reply,
 };
 use std::collections::BTreeMap;

@@ -10,14 +10,14 @@ use crate::server::{Databases, combine};
 use onceover_actions::why::search_result;
 use onceover_backend::QueueSystem::{self, Bunqueue};
 use onceover_broker::CoreView;
-use onceover_explain::api::request::{HistoryQuery, HotspotsQuery, JobsQuery, KeyHistoryQuery, QueueQuery, Request};
-use onceover_explain::api::view::{
+use onceover_views::api::request::{HistoryQuery, HotspotsQuery, JobsQuery, KeyHistoryQuery, QueueQuery, Request};
+use onceover_views::api::view::{
     ApiError, ApiErrorCode, JobState, KeyKind, KeyRow, LastDecision, QueuesView, Reply, WhySearch,
 };
-use onceover_explain::query::limits::PAGE_ROWS_MAX;
-use onceover_explain::rows::add::client_name;
-use onceover_explain::rows::values::split_qualified_id;
-use onceover_explain::text::words::chip;
+use onceover_views::query::limits::PAGE_ROWS_MAX;
+use onceover_views::rows::add::client_name;
+use onceover_views::rows::values::split_qualified_id;
+use onceover_views::text::words::chip;
 
 pub(crate) fn system_of(queue: &str) -> QueueSystem {
     QueueSystem::split_local_id(queue).0

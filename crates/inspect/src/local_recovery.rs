@@ -9,9 +9,9 @@ use onceover_actions::ui::details::DetailSource;
 use onceover_actions::ui::recovery::{self, AddLogSource};
 use onceover_actions::ui::{Plans, RowSource};
 use onceover_backend::{Add, QueueName, QueueSystem, async_trait};
-use onceover_explain::api::request::{AddsQuery, ReplayAdds};
-use onceover_explain::api::result::{Outcome, add_not_found};
-use onceover_explain::api::view::{ApiError, RecoveryPreview};
+use onceover_views::api::request::{AddsQuery, ReplayAdds};
+use onceover_views::api::result::{Outcome, add_not_found};
+use onceover_views::api::view::{ApiError, RecoveryPreview};
 use std::collections::BTreeSet;
 
 struct LocalLog<'a> {

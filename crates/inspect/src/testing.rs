@@ -6,7 +6,7 @@ use onceover_engine::api::command::Command;
 use onceover_engine::api::worker_command::Pull;
 use onceover_engine::model::job_spec::{Add, DedupRequest, JobSpec};
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_explain::api::view::ApiError;
+use onceover_views::api::view::ApiError;
 use serde_json::{Value, json};
 use std::future::Future;
 use std::sync::Arc;

@@ -4,7 +4,7 @@
 //! the explanation where another system lacks an option or gives another result.
 
 use super::scenario::parse;
-use onceover_explain::api::scenario::{LaneSpec, RuleSet, Scenario};
+use onceover_views::api::scenario::{LaneSpec, RuleSet, Scenario};
 use serde::Deserialize;
 use std::collections::HashMap;
 

@@ -8,9 +8,9 @@ use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::ids::Origin;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{DecisionCode, FreedBy};
-use onceover_explain::api::scenario::RuleSet;
-use onceover_explain::api::view::{Chip, JobState as SpanState, LaneEnding, LaneJob};
-use onceover_explain::text::words::chip;
+use onceover_views::api::scenario::RuleSet;
+use onceover_views::api::view::{Chip, JobState as SpanState, LaneEnding, LaneJob};
+use onceover_views::text::words::chip;
 
 #[derive(Default)]
 pub struct Captions {

@@ -3,7 +3,7 @@
 use crate::rule_set::RuleSetExt;
 use onceover_engine::model::key::DedupWindow;
 use onceover_engine::model::rule_set::{ByOwnerState, OnDuplicate, Rules};
-use onceover_explain::api::scenario::RuleSet;
+use onceover_views::api::scenario::RuleSet;
 use std::path::Path;
 
 const START: &str = "comparison`. -->\n";

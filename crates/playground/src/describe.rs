@@ -4,8 +4,8 @@ use super::payloads::Payloads;
 use crate::rule_set::RuleSetExt;
 use onceover_engine::model::key::DedupWindow;
 use onceover_engine::time::Millis;
-use onceover_explain::api::scenario::{LaneSpec, LaneStrategy, RuleSet};
-use onceover_explain::text::words::{exact_duration, plural};
+use onceover_views::api::scenario::{LaneSpec, LaneStrategy, RuleSet};
+use onceover_views::text::words::{exact_duration, plural};
 
 /// A longer list of payloads is shortened to its first and last.
 const LISTED_RUNS_MAX: usize = 4;

@@ -5,9 +5,9 @@ use super::payloads::Payloads;
 use crate::rule_set::RuleSetExt;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::time::Millis;
-use onceover_explain::api::scenario::{LaneSpec, RuleSet, ScriptAction, ScriptStep};
-use onceover_explain::api::view::{Chip, LaneDifference};
-use onceover_explain::text::words::{chip, exact_duration};
+use onceover_views::api::scenario::{LaneSpec, RuleSet, ScriptAction, ScriptStep};
+use onceover_views::api::view::{Chip, LaneDifference};
+use onceover_views::text::words::{chip, exact_duration};
 
 /// What has happened in one lane.
 pub struct History<'a> {

@@ -5,9 +5,9 @@ use crate::rule_set::RuleSetExt;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{DecisionCode, DedupWindow, FreedBy};
-use onceover_explain::api::scenario::RuleSet;
-use onceover_explain::text::decision::{self, Explanation};
-use onceover_explain::text::words::{code, job_in_state, short_id};
+use onceover_views::api::scenario::RuleSet;
+use onceover_views::text::decision::{self, Explanation};
+use onceover_views::text::words::{code, job_in_state, short_id};
 
 /// Explains an add for the lane's log.
 pub fn sentence(rules: RuleSet, record: &AddRecord) -> Explanation {

@@ -2,8 +2,8 @@
 
 use super::describe::{heading, headline};
 use super::payloads::Payloads;
-use onceover_explain::api::scenario::{LaneSpec, LaneStrategy, RuleSet};
-use onceover_explain::api::view::PlayRun;
+use onceover_views::api::scenario::{LaneSpec, LaneStrategy, RuleSet};
+use onceover_views::api::view::PlayRun;
 
 fn results(run: &PlayRun) -> Vec<String> {
     run.lanes.iter().map(|lane| format!("{} | {}", lane.title, lane.figures.ran)).collect()

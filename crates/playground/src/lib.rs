@@ -21,9 +21,9 @@ mod simulation;
 mod timeline;
 
 use limits::FILE_BYTES_MAX;
-use onceover_explain::api::request::PlaygroundAction;
-use onceover_explain::api::scenario::RuleSet;
-use onceover_explain::api::view::{ApiError, ApiErrorCode, PlaygroundView, ScenariosView};
+use onceover_views::api::request::PlaygroundAction;
+use onceover_views::api::scenario::RuleSet;
+use onceover_views::api::view::{ApiError, ApiErrorCode, PlaygroundView, ScenariosView};
 
 /// Simulates a scenario.
 ///

@@ -1,6 +1,6 @@
 //! Playground limits.
 
-use onceover_explain::api::scenario::Scenario;
+use onceover_views::api::scenario::Scenario;
 use std::ops::RangeInclusive;
 
 /// More lanes do not fit side by side in the UI.

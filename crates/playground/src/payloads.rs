@@ -1,8 +1,8 @@
 //! The payloads of a run. Each has a version number, and the scenario can give it a label.
 
 use onceover_engine::model::job_spec::Payload;
-use onceover_explain::payload;
-use onceover_explain::text::words::{code, visible};
+use onceover_views::payload;
+use onceover_views::text::words::{code, visible};
 use serde_json::json;
 use std::sync::Arc;
 

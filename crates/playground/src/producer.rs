@@ -10,8 +10,8 @@ use onceover_engine::model::ids::{ConnId, JobId, Origin};
 use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, JobSpec, Payload};
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_explain::api::scenario::{LaneSpec, LaneStrategy, RuleSet};
-use onceover_explain::text::words::state_word;
+use onceover_views::api::scenario::{LaneSpec, LaneStrategy, RuleSet};
+use onceover_views::text::words::state_word;
 use onceover_wire::canonical::canonical_hash;
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! The rule sets that a lane can follow: their names, sources and strategies. The engine has their decision tables.
 
 use onceover_engine::model::rule_set::{self as engine, Rules};
-use onceover_explain::api::scenario::{LaneStrategy, RuleSet};
-use onceover_explain::api::view::{RuleSetView, StrategyOption};
+use onceover_views::api::scenario::{LaneStrategy, RuleSet};
+use onceover_views::api::view::{RuleSetView, StrategyOption};
 use strum::IntoEnumIterator;
 
 pub(crate) trait RuleSetExt: Sized {

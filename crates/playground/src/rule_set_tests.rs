@@ -4,9 +4,9 @@ use super::builtin::scenarios;
 use super::scenario_tests::play;
 use crate::rule_set::RuleSetExt;
 use crate::scenario::Validate;
-use onceover_explain::api::scenario::RuleSet::{self, BullMq, Bunqueue, Conveyor, Onceover};
-use onceover_explain::api::scenario::{LaneSpec, LaneStrategy, Scenario, ScriptAction, ScriptStep, WorkerAction};
-use onceover_explain::api::view::{JobState, LaneEnding, LaneView, PlayRun};
+use onceover_views::api::scenario::RuleSet::{self, BullMq, Bunqueue, Conveyor, Onceover};
+use onceover_views::api::scenario::{LaneSpec, LaneStrategy, Scenario, ScriptAction, ScriptStep, WorkerAction};
+use onceover_views::api::view::{JobState, LaneEnding, LaneView, PlayRun};
 
 fn builtin(id: &str) -> Scenario {
     scenarios(Onceover).into_iter().find(|scenario| scenario.id == id).unwrap()

@@ -8,8 +8,8 @@ use super::limits::{
 };
 use crate::parse_error::describe;
 use crate::rule_set::RuleSetExt;
-use onceover_explain::api::scenario::{LaneSpec, Scenario, ScriptAction, ScriptStep, WorkerSpec};
-use onceover_explain::compose::send::check_queue;
+use onceover_views::api::scenario::{LaneSpec, Scenario, ScriptAction, ScriptStep, WorkerSpec};
+use onceover_views::compose::send::check_queue;
 use std::ops::RangeInclusive;
 
 pub trait Validate {

@@ -2,8 +2,8 @@
 use super::scenario::parse;
 use crate::scenario::Validate;
 use onceover_engine::model::key::DecisionCode;
-use onceover_explain::api::scenario::{RuleSet, Scenario};
-use onceover_explain::api::view::{JobState, LaneEnding, LaneView, PlayRun};
+use onceover_views::api::scenario::{RuleSet, Scenario};
+use onceover_views::api::view::{JobState, LaneEnding, LaneView, PlayRun};
 
 fn builtin() -> Vec<Scenario> {
     super::builtin::scenarios(RuleSet::Onceover)

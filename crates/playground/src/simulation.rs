@@ -5,8 +5,8 @@ use super::lane::Lane;
 use super::limits::{END_MARGIN_MS, LINES_MAX, Limits};
 use super::payloads::Payloads;
 use onceover_engine::time::Timestamp;
-use onceover_explain::api::scenario::{Scenario, ScriptAction, ScriptStep};
-use onceover_explain::api::view::{PlayLine, PlayRun};
+use onceover_views::api::scenario::{Scenario, ScriptAction, ScriptStep};
+use onceover_views::api::view::{PlayLine, PlayRun};
 use std::collections::VecDeque;
 
 /// Returns the run of a valid scenario at `at_ms`, or else at its end. With `finishes_jobs`, the run continues past the

@@ -3,11 +3,11 @@ use super::limits::{ADDS_MAX, LINES_MAX};
 use super::simulation::run;
 use super::{act, scenarios};
 use onceover_engine::model::key::DecisionCode;
-use onceover_explain::api::request::PlaygroundAction;
-use onceover_explain::api::scenario::{
+use onceover_views::api::request::PlaygroundAction;
+use onceover_views::api::scenario::{
     LaneSpec, LaneStrategy, RuleSet, Scenario, ScriptAction, ScriptStep, WorkerAction,
 };
-use onceover_explain::api::view::{JobState, PlayRun};
+use onceover_views::api::view::{JobState, PlayRun};
 
 fn lesson() -> Scenario {
     scenarios(RuleSet::BullMq).scenarios.remove(0)

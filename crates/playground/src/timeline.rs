@@ -16,12 +16,12 @@ use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState as EngineJobState;
 use onceover_engine::model::key::{DecisionCode, FreedBy, Outcome};
 use onceover_engine::time::Timestamp;
-use onceover_explain::api::scenario::RuleSet;
-use onceover_explain::api::view::{
+use onceover_views::api::scenario::RuleSet;
+use onceover_views::api::view::{
     Chip, JobState, LaneAdd, LaneEnd, LaneEnding, LaneJob, LaneKey, LaneSpan, LaneTotals, PlayLine,
 };
-use onceover_explain::text::decision::{self, Explanation};
-use onceover_explain::text::words;
+use onceover_views::text::decision::{self, Explanation};
+use onceover_views::text::words;
 use std::collections::HashMap;
 use std::sync::Arc;
 

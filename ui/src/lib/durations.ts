@@ -1,5 +1,5 @@
 // Parses durations in fields: `500`, `60 s`, `1h 30m`, `600,000`. A bare number is milliseconds. Flags and filters use the same
-// grammar (crates/explain/src/text/duration.rs), and both run tests/durations.json.
+// grammar (crates/views/src/text/duration.rs), and both run tests/durations.json.
 import { count, span } from './format';
 import { ungrouped } from './numbers';
 

@@ -11,7 +11,7 @@ const pad = (n: number, digits = 2) => String(n).padStart(digits, '0');
 
 /**
  * Formats milliseconds with at most two units, rounded down: `850ms`, `2.4s`, `45s`, `10m`, `1h 5m`, `3d`. Never negative.
- * Must match `duration` in crates/explain/src/text/words.rs.
+ * Must match `duration` in crates/views/src/text/words.rs.
  */
 export function duration(millis: number): string {
   const ms = Math.max(0, Math.floor(millis));

@@ -31,7 +31,7 @@ it('a list is narrowed to exactly one key or job', () => {
   expect(exactlyOf({ q: 'x' })).toBeNull();
 });
 
-// `crates/explain/src/query/filter_tests.rs` reads the same terms.
+// `crates/views/src/query/filter_tests.rs` reads the same terms.
 it.each([
   ['user-42', 'key:user-42'],
   ['{"user":42}', String.raw`key:"{\"user\":42}"`],

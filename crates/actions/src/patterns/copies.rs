@@ -5,8 +5,8 @@ use onceover_backend::budget::{BATCH_SIZE, TWIN_SEARCH_BYTES, TWIN_SEARCH_JOBS, 
 use onceover_backend::incidental::Essence;
 use onceover_backend::scripted::is_uuid;
 use onceover_backend::{Backend, Instant, Job, JobAction, JobOrigin, JobState, JobsQuery, Result};
-use onceover_explain::text::content::incomplete_note;
-use onceover_explain::text::words::{count, plural};
+use onceover_views::text::content::incomplete_note;
+use onceover_views::text::words::{count, plural};
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;

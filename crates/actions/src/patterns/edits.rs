@@ -3,8 +3,8 @@
 use super::counted;
 use onceover_backend::runs::EVIDENCE_MS;
 use onceover_backend::{Add, hash_of};
-use onceover_explain::rows::finding::{Code, Finding, NextStep, Span, quoted};
-use onceover_explain::text::words::code;
+use onceover_views::rows::finding::{Code, Finding, NextStep, Span, quoted};
+use onceover_views::text::words::code;
 use std::collections::HashSet;
 
 const FIX: &str = "A run keeps the payload that it started with. Unless the worker reads the job again, send such a change as a new job.";

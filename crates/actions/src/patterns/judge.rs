@@ -2,7 +2,7 @@
 
 use super::{Found, Streak, keys, queue, runs, streaks};
 use onceover_backend::{Key, MAX_WAIT_MS, Queue, QueueIdentity, QueueName, QueueStatus};
-use onceover_explain::rows::finding::{Code, Finding, NextStep};
+use onceover_views::rows::finding::{Code, Finding, NextStep};
 use std::collections::HashMap;
 
 /// A queue or key that nothing has touched for this long, in ms, is dormant.

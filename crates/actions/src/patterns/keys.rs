@@ -3,9 +3,9 @@
 use super::judge::{DORMANT_MS, Facts, Judgment, Weight};
 use super::{ids, naming};
 use onceover_backend::{Doubt, JobState, Key, KeyHealth, KeyKind, StuckReason};
-use onceover_explain::rows::finding::{Code, Finding, NextStep, Span};
-use onceover_explain::text::key::{doubt, stuck_cause};
-use onceover_explain::text::words::{code, plural};
+use onceover_views::rows::finding::{Code, Finding, NextStep, Span};
+use onceover_views::text::key::{doubt, stuck_cause};
+use onceover_views::text::words::{code, plural};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 

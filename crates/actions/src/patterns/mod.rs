@@ -24,8 +24,8 @@ use onceover_backend::budget::BATCH_SIZE;
 use onceover_backend::runs::{EVIDENCE_MS, EndedRun, RunHistory};
 use onceover_backend::scripted::is_uuid;
 use onceover_backend::{Add, Backend, BoxFuture, Job, JobState, JobsQuery, Queue, Result, Schedule};
-use onceover_explain::rows::finding::{Code, Finding, NextStep, Span};
-use onceover_explain::text::words::{code, plural};
+use onceover_views::rows::finding::{Code, Finding, NextStep, Span};
+use onceover_views::text::words::{code, plural};
 use repeats::Repeats;
 use streaks::Streaks;
 

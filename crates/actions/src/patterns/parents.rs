@@ -3,9 +3,9 @@
 use super::judge::Facts;
 use super::naming;
 use onceover_backend::{Backend, Blocker, JobState, JobsQuery, Queue, Result};
-use onceover_explain::rows::finding::{Code, Finding, NextStep, Span};
-use onceover_explain::text::queue_health::elapsed;
-use onceover_explain::text::words::{code, plural};
+use onceover_views::rows::finding::{Code, Finding, NextStep, Span};
+use onceover_views::text::queue_health::elapsed;
+use onceover_views::text::words::{code, plural};
 
 /// The oldest parents, whose children are read.
 const READ_MAX: usize = 3;

@@ -3,11 +3,11 @@
 use super::judge::{Facts, Judgment, Weight};
 use super::naming;
 use onceover_backend::{Gap, Progress, QueueHealth, QueueStatus, ScheduleState, StopCause};
-use onceover_explain::api::view::AlertKind;
-use onceover_explain::rows::finding::{Code, Finding, NextStep, Span};
-use onceover_explain::text::queue::stop_cause;
-use onceover_explain::text::queue_health::{NO_WORKERS, UNRECORDED_RUNS, describe, elapsed, label};
-use onceover_explain::text::words::{capitalize, code, plural};
+use onceover_views::api::view::AlertKind;
+use onceover_views::rows::finding::{Code, Finding, NextStep, Span};
+use onceover_views::text::queue::stop_cause;
+use onceover_views::text::queue_health::{NO_WORKERS, UNRECORDED_RUNS, describe, elapsed, label};
+use onceover_views::text::words::{capitalize, code, plural};
 
 /// Adds the finding or the doubt that follows from the queue's status.
 pub fn judge(facts: &Facts<'_>, health: QueueHealth, judgment: &mut Judgment) {

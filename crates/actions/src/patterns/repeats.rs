@@ -5,8 +5,8 @@ use super::{counted, ids};
 use onceover_backend::trace::KeyEnd;
 use onceover_backend::{Add, Backend, Job, Result, Schedule, ScheduleState, System, hash_of, join_list, scripted};
 use onceover_engine::time::Millis;
-use onceover_explain::rows::finding::{Code, Finding, NextStep, Span, is_named, quoted};
-use onceover_explain::text::words::{code, count, duration, plural};
+use onceover_views::rows::finding::{Code, Finding, NextStep, Span, is_named, quoted};
+use onceover_views::text::words::{code, count, duration, plural};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 

@@ -5,9 +5,9 @@ use super::{counted, naming};
 use onceover_backend::record::RunOutcome;
 use onceover_backend::runs::{EVIDENCE_MS, EndedRun};
 use onceover_backend::{JobState, QueueStatus, join_list};
-use onceover_explain::rows::finding::{Code, Finding, NextStep, Span, quoted};
-use onceover_explain::text::queue_health::{elapsed, explain};
-use onceover_explain::text::words::{code, count, plural};
+use onceover_views::rows::finding::{Code, Finding, NextStep, Span, quoted};
+use onceover_views::text::queue_health::{elapsed, explain};
+use onceover_views::text::words::{code, count, plural};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Fewer unsuccessful runs or failed jobs than this can be bad luck.

@@ -4,10 +4,10 @@ use super::judge::Facts;
 use super::{ids, runs};
 use onceover_backend::trace::Expiry;
 use onceover_backend::{Add, Backend, Decision, Job, JobState, Result, WORKER_RESTART_MS};
-use onceover_explain::rows::finding::{Code, Finding, NextStep, Span};
-use onceover_explain::rows::key_warnings::{POSTPONED_WITHIN, POSTPONEMENTS_MAX};
-use onceover_explain::text::queue_health::elapsed;
-use onceover_explain::text::words::{code, plural};
+use onceover_views::rows::finding::{Code, Finding, NextStep, Span};
+use onceover_views::rows::key_warnings::{POSTPONED_WITHIN, POSTPONEMENTS_MAX};
+use onceover_views::text::queue_health::elapsed;
+use onceover_views::text::words::{code, plural};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
 

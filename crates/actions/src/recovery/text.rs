@@ -2,7 +2,7 @@
 
 use super::{Progress, Recovery, Step};
 use onceover_backend::status::{AddStatus, Cause};
-use onceover_explain::text::words::{code, count, plural, visible_sentence};
+use onceover_views::text::words::{code, count, plural, visible_sentence};
 
 pub const NOT_RECOVERABLE: &str = "Rejected adds and the runs of schedules are not replayed.";
 pub const TOO_MANY: &str = "The limit for one recovery was reached. Repeat it to send the rest.";

@@ -2,9 +2,9 @@
 
 use crate::adds::compact_payload;
 use onceover_backend::{AddEdits, AddRequest, NewJob, QueueSystem, RetryDelay, System};
-use onceover_explain::api::new_add::{BackoffKind, BackoffOptions, NewAdd};
-use onceover_explain::compose::check::{Invalid, parse_command};
-use onceover_explain::compose::send;
+use onceover_views::api::new_add::{BackoffKind, BackoffOptions, NewAdd};
+use onceover_views::compose::check::{Invalid, parse_command};
+use onceover_views::compose::send;
 use serde_json::json;
 
 /// The fields of [`NewAdd`] that the other servers accept besides the queue, the name and the payload.

@@ -8,15 +8,15 @@ use onceover_backend::{
     AddJob, AddRequest, Backend, Capability, Error, ErrorKind, KeyKind, OriginalAdd, Plan, Prediction, Refusal, System,
 };
 use onceover_engine::model::key::{self, DecisionCode};
-use onceover_explain::api::new_add::{DraftSource, NewAdd};
-use onceover_explain::api::result::{Outcome, bad_request, done, not_found, refused};
-use onceover_explain::api::view::{ActionResult, ApiError, BlockingKey, DraftView, DryRun, RefusalCode};
-use onceover_explain::compose::check::{Invalid, invalid};
-use onceover_explain::compose::notes;
-use onceover_explain::query::plan_store::Subject;
-use onceover_explain::text::decision;
-use onceover_explain::text::plan::joined;
-use onceover_explain::text::words::{chip, code, queue_name, visible_sentence};
+use onceover_views::api::new_add::{DraftSource, NewAdd};
+use onceover_views::api::result::{Outcome, bad_request, done, not_found, refused};
+use onceover_views::api::view::{ActionResult, ApiError, BlockingKey, DraftView, DryRun, RefusalCode};
+use onceover_views::compose::check::{Invalid, invalid};
+use onceover_views::compose::notes;
+use onceover_views::query::plan_store::Subject;
+use onceover_views::text::decision;
+use onceover_views::text::plan::joined;
+use onceover_views::text::words::{chip, code, queue_name, visible_sentence};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 /// A stored draft counts as one job of a plan for this many bytes of its payload.

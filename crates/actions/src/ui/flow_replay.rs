@@ -4,12 +4,12 @@ use crate::ui::details::DetailSource;
 use crate::ui::{Applied, failed_change};
 use onceover_backend::trace::AddTrace;
 use onceover_backend::{Capability, Decision, NOT_SENT_TOGETHER, Plan, ReplayFlow};
-use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::{
+use onceover_views::api::result::{Outcome, done, refused};
+use onceover_views::api::view::{
     Action, ActionResult, ActionStatus, ApiError, ApiErrorCode, ChangePreview, RefusalCode,
 };
-use onceover_explain::query::plan_store::Subject;
-use onceover_explain::text::words::{code, plural};
+use onceover_views::query::plan_store::Subject;
+use onceover_views::text::words::{code, plural};
 
 /// Returns `None` unless a broker has logged the add as part of a flow.
 pub fn status(add: &AddTrace) -> Option<ActionStatus> {

@@ -2,14 +2,14 @@
 
 use crate::ui::{Applied, RowSource, failed_change};
 use onceover_backend::{self as backend, Capability, Flow, Job, JobState, Plan, RemoveFlow, join_list};
-use onceover_explain::api::result::{Outcome, done, not_found, refused};
-use onceover_explain::api::view::{Action, ApiError, ChangePreview, FlowJob, FlowView, RefusalCode};
-use onceover_explain::changes::job_names::{first_names, queues_of};
-use onceover_explain::query::limits::SAMPLE_ROWS;
-use onceover_explain::query::plan_store::Subject;
-use onceover_explain::rows::flow as tree;
-use onceover_explain::text::plan::joined;
-use onceover_explain::text::words::{code, count, plural};
+use onceover_views::api::result::{Outcome, done, not_found, refused};
+use onceover_views::api::view::{Action, ApiError, ChangePreview, FlowJob, FlowView, RefusalCode};
+use onceover_views::changes::job_names::{first_names, queues_of};
+use onceover_views::query::limits::SAMPLE_ROWS;
+use onceover_views::query::plan_store::Subject;
+use onceover_views::rows::flow as tree;
+use onceover_views::text::plan::joined;
+use onceover_views::text::words::{code, count, plural};
 use std::collections::BTreeMap;
 
 pub async fn read(source: &dyn RowSource, id: &str, max_jobs: usize) -> Result<Flow, ApiError> {

@@ -4,19 +4,19 @@ use crate::jobs::{self, CompletedJobs};
 use crate::ui::{Applied, FoundJobs, RowSource, Snapshot, require_write_access};
 use crate::{Report, SkipReason};
 use onceover_backend::{Capability, ChangeJobs, Job, JobChange, Plan};
-use onceover_explain::api::bulk::{BulkAction, BulkSummary};
-use onceover_explain::api::request::{JobSelection, JobsQuery};
-use onceover_explain::api::result::{Outcome, bad_request, done, refused};
-use onceover_explain::api::view::{
+use onceover_views::api::bulk::{BulkAction, BulkSummary};
+use onceover_views::api::request::{JobSelection, JobsQuery};
+use onceover_views::api::result::{Outcome, bad_request, done, refused};
+use onceover_views::api::view::{
     Action, ActionResult, ApiError, JobCounts, JobRow, JobState, JobsPreview, RefusalCode, Skipped,
 };
-use onceover_explain::changes::job_names::queues_of;
-use onceover_explain::changes::jobs::{job_change, selection_kind, too_many_note};
-use onceover_explain::query::limits::{BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
-use onceover_explain::query::plan_store::Subject;
-use onceover_explain::rows::job::add_to_counts;
-use onceover_explain::text::plan::{joined, notes};
-use onceover_explain::text::words::{backend_state_view, count};
+use onceover_views::changes::job_names::queues_of;
+use onceover_views::changes::jobs::{job_change, selection_kind, too_many_note};
+use onceover_views::query::limits::{BULK_JOBS_MAX, SAMPLE_ROWS, SKIPPED_ROWS_MAX};
+use onceover_views::query::plan_store::Subject;
+use onceover_views::rows::job::add_to_counts;
+use onceover_views::text::plan::{joined, notes};
+use onceover_views::text::words::{backend_state_view, count};
 use std::collections::HashSet;
 
 /// A previewed change to jobs. The other fields are those of [`FoundJobs`].

@@ -3,12 +3,12 @@
 use crate::keys::{DeferredAdd, can_restore};
 use crate::ui::{FoundKey, FoundKeys, RowSource, Snapshot};
 use onceover_backend::{JobState, Key, KeyKind, Verdict};
-use onceover_explain::api::request::{KeyRef, KeySelection, KeysQuery, SeenTtl};
-use onceover_explain::api::view::{self, ApiError, KeyGroup, KeysPreview};
-use onceover_explain::changes::keys::{check_limit, describe_owners};
-use onceover_explain::query::limits::{BULK_KEYS_MAX, SAMPLE_ROWS};
-use onceover_explain::text::plan::joined;
-use onceover_explain::text::words::{backend_state_view, count, plural, state_name};
+use onceover_views::api::request::{KeyRef, KeySelection, KeysQuery, SeenTtl};
+use onceover_views::api::view::{self, ApiError, KeyGroup, KeysPreview};
+use onceover_views::changes::keys::{check_limit, describe_owners};
+use onceover_views::query::limits::{BULK_KEYS_MAX, SAMPLE_ROWS};
+use onceover_views::text::plan::joined;
+use onceover_views::text::words::{backend_state_view, count, plural, state_name};
 use std::collections::BTreeMap;
 
 pub async fn preview(source: &dyn RowSource, selection: KeySelection) -> Result<KeysPreview, ApiError> {

@@ -6,15 +6,15 @@ use crate::ui::{Applied, FoundKey, RowSource, require_write_access};
 use crate::{Report, SkipReason};
 use onceover_backend::{self as backend, Backend, ErrorKind, Key, KeyKind, SetKeyTtl, Verdict};
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_explain::api::bulk::{BulkAction, BulkSummary};
-use onceover_explain::api::request::{BrokerAction, KeyRef, KeyTtl, QueueAction, Request, SeenTtl};
-use onceover_explain::api::result::{Outcome, bad_request, done, refused};
-use onceover_explain::api::view::{ActionResult, ApiError, JobState, RefusalCode, Skipped};
-use onceover_explain::changes::keys::{
+use onceover_views::api::bulk::{BulkAction, BulkSummary};
+use onceover_views::api::request::{BrokerAction, KeyRef, KeyTtl, QueueAction, Request, SeenTtl};
+use onceover_views::api::result::{Outcome, bad_request, done, refused};
+use onceover_views::api::view::{ActionResult, ApiError, JobState, RefusalCode, Skipped};
+use onceover_views::changes::keys::{
     JOB_ID_NOT_RELEASABLE, ReleaseSummary, check_limit, requested_expiry, restore_message, skipped_row, ttl_message,
 };
-use onceover_explain::query::limits::SKIPPED_ROWS_MAX;
-use onceover_explain::text::words::code;
+use onceover_views::query::limits::SKIPPED_ROWS_MAX;
+use onceover_views::text::words::code;
 
 /// The keys that an action did not change, each with the result that it would have had on its own.
 type Refusals = Vec<(KeyRef, ActionResult)>;

@@ -19,8 +19,8 @@ pub use source::{Applied, FoundJobs, FoundKey, FoundKeys, Plans, RowSource, Snap
 use crate::{ActionError, Report};
 use onceover_activity::{Ending, Outcome};
 use onceover_backend::ErrorKind;
-use onceover_explain::api::result::refused;
-use onceover_explain::api::view::{ActionResult, ApiError, RefusalCode};
+use onceover_views::api::result::refused;
+use onceover_views::api::view::{ActionResult, ApiError, RefusalCode};
 
 /// Fails if a read-only connection blocked the whole action, so that the UI can offer to allow changes.
 fn require_write_access<T>(mut report: Report<T>) -> Result<Report<T>, ApiError> {

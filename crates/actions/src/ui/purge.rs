@@ -4,15 +4,15 @@ use crate::ui::queues::queue_gone;
 use crate::ui::{RowSource, Snapshot};
 use onceover_activity::Ending;
 use onceover_backend::{Backend, Capability, Cleaned, ErrorKind, Purge, Purged};
-use onceover_explain::api::request::JobSelection;
-use onceover_explain::api::result::{Outcome, bad_request, done, not_found, refused};
-use onceover_explain::api::view::{Action, ActionResult, ApiError, JobCounts, JobsPreview, RefusalCode};
-use onceover_explain::changes::queues::{STILL_NEEDED, drain_summary, leftover_note, obliterated_message};
-use onceover_explain::query::limits::SAMPLE_ROWS;
-use onceover_explain::query::plan_store::Subject;
-use onceover_explain::rows::job::add_to_counts;
-use onceover_explain::text::plan::joined;
-use onceover_explain::text::words::{backend_state_view, code, plural, queue_name};
+use onceover_views::api::request::JobSelection;
+use onceover_views::api::result::{Outcome, bad_request, done, not_found, refused};
+use onceover_views::api::view::{Action, ActionResult, ApiError, JobCounts, JobsPreview, RefusalCode};
+use onceover_views::changes::queues::{STILL_NEEDED, drain_summary, leftover_note, obliterated_message};
+use onceover_views::query::limits::SAMPLE_ROWS;
+use onceover_views::query::plan_store::Subject;
+use onceover_views::rows::job::add_to_counts;
+use onceover_views::text::plan::joined;
+use onceover_views::text::words::{backend_state_view, code, plural, queue_name};
 
 const NEEDED_BY_PARENT: &str = "a parent in another queue needs";
 

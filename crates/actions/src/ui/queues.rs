@@ -6,14 +6,14 @@ use onceover_activity::Ending;
 use onceover_backend::{
     Backend, Capability, CleanJobs, Cleanup, ErrorKind, Instant, JobState, Plan, PurgeQueue, SetPaused,
 };
-use onceover_explain::api::request::CleanRequest;
-use onceover_explain::api::result::{Outcome, done, not_found, refused};
-use onceover_explain::api::view::{ActionResult, ApiError, CleanPreview, CleanableState, RefusalCode};
-use onceover_explain::changes::queues as clean;
-use onceover_explain::changes::queues::{leftover_note, pause_message};
-use onceover_explain::query::limits::{CLEAN_PREVIEW_TIME_MAX, SAMPLE_ROWS};
-use onceover_explain::query::plan_store::Subject;
-use onceover_explain::text::words::{backend_state_view, code, queue_name};
+use onceover_views::api::request::CleanRequest;
+use onceover_views::api::result::{Outcome, done, not_found, refused};
+use onceover_views::api::view::{ActionResult, ApiError, CleanPreview, CleanableState, RefusalCode};
+use onceover_views::changes::queues as clean;
+use onceover_views::changes::queues::{leftover_note, pause_message};
+use onceover_views::query::limits::{CLEAN_PREVIEW_TIME_MAX, SAMPLE_ROWS};
+use onceover_views::query::plan_store::Subject;
+use onceover_views::text::words::{backend_state_view, code, queue_name};
 
 /// A planned cleanup.
 pub enum CleanPlan {

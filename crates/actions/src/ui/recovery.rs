@@ -5,13 +5,13 @@ use crate::ui::details::DetailSource;
 use crate::ui::{Applied, Plans};
 use onceover_activity::Ending;
 use onceover_backend::{Add, ErrorKind, async_trait};
-use onceover_explain::api::request::{AddsChip, AddsQuery, ReplayAdds};
-use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::{ActionResult, ApiError, RecoveryPreview, RecoveryRow, RefusalCode};
-use onceover_explain::query::limits::SAMPLE_ROWS;
-use onceover_explain::query::plan_store::Subject;
-use onceover_explain::rows::values::Data;
-use onceover_explain::text::words::elide_middle;
+use onceover_views::api::request::{AddsChip, AddsQuery, ReplayAdds};
+use onceover_views::api::result::{Outcome, done, refused};
+use onceover_views::api::view::{ActionResult, ApiError, RecoveryPreview, RecoveryRow, RefusalCode};
+use onceover_views::query::limits::SAMPLE_ROWS;
+use onceover_views::query::plan_store::Subject;
+use onceover_views::rows::values::Data;
+use onceover_views::text::words::elide_middle;
 use std::collections::BTreeMap;
 
 /// An add log, whose queues can belong to several sources.

@@ -4,13 +4,13 @@ use crate::adds::Warnings;
 use crate::ui::details::DetailSource;
 use onceover_backend::{AddJob, Backend, Capability, Plan};
 use onceover_engine::model::key;
-use onceover_explain::api::request::ScheduleRef;
-use onceover_explain::api::result::Outcome;
-use onceover_explain::api::view::{ApiError, ApiErrorCode, ChangePreview};
-use onceover_explain::query::plan_store::Subject;
-use onceover_explain::text::decision::predicted_sentences;
-use onceover_explain::text::plan::joined;
-use onceover_explain::text::words::code;
+use onceover_views::api::request::ScheduleRef;
+use onceover_views::api::result::Outcome;
+use onceover_views::api::view::{ApiError, ApiErrorCode, ChangePreview};
+use onceover_views::query::plan_store::Subject;
+use onceover_views::text::decision::predicted_sentences;
+use onceover_views::text::plan::joined;
+use onceover_views::text::words::code;
 
 pub async fn preview(source: &dyn DetailSource, schedule: ScheduleRef) -> Result<ChangePreview, ApiError> {
     let plan = plan(source, &schedule).await?;

@@ -7,9 +7,9 @@ use onceover_backend::{
     AddJob, Cleanup, Error, Guarded, Instant, Job, Key, OriginalAdd, Plan, PurgeQueue, Queue, QueueName, RemoveFlow,
     ReplayFlow, async_trait,
 };
-use onceover_explain::api::request::{JobsQuery, KeyRef, KeysQuery};
-use onceover_explain::api::view::{Action, ActionResult, ApiError, JobRow, KeyRow};
-use onceover_explain::query::plan_store::PlanStore;
+use onceover_views::api::request::{JobsQuery, KeyRef, KeysQuery};
+use onceover_views::api::view::{Action, ActionResult, ApiError, JobRow, KeyRow};
+use onceover_views::query::plan_store::PlanStore;
 
 /// The plans of one source's open previews.
 #[derive(Default)]

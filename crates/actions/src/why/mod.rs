@@ -11,12 +11,12 @@ pub(crate) use server::recent_adds;
 use crate::redis_name;
 use crate::why::recent::RecentAdds;
 use onceover_backend::{Add, Decision, JobState, Key, KeyKind, Queue, QueueName, System};
-use onceover_explain::api::view::{BlockKind, Diagnosis, Why, WhySearch};
-use onceover_explain::text::decision::late_summary;
-use onceover_explain::text::diagnosis::{Context, add_doubts, advise_on_payloads, collision, diagnose, unused};
-use onceover_explain::text::queue_health::is_owner_ready;
-use onceover_explain::text::rule::{self, DeduplicationRule};
-use onceover_explain::text::words::{code, count, plural};
+use onceover_views::api::view::{BlockKind, Diagnosis, Why, WhySearch};
+use onceover_views::text::decision::late_summary;
+use onceover_views::text::diagnosis::{Context, add_doubts, advise_on_payloads, collision, diagnose, unused};
+use onceover_views::text::queue_health::is_owner_ready;
+use onceover_views::text::rule::{self, DeduplicationRule};
+use onceover_views::text::words::{code, count, plural};
 use serde_json::{Value, json};
 
 pub const EMPTY_TEXT: &str =

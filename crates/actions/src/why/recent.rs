@@ -2,10 +2,10 @@
 
 use onceover_backend::{Add, Decision, Duplicates, Key, KeyKind};
 use onceover_engine::model::deduplication_rule::is_rule_key;
-use onceover_explain::api::view::RecentAdd;
-use onceover_explain::query::limits::{KEY_ADDS_MAX, REMOTE_ADD_BYTES_MAX, WHY_ADDS_SCAN_MAX};
-use onceover_explain::text::decision::recent_sentence;
-use onceover_explain::text::words::plural;
+use onceover_views::api::view::RecentAdd;
+use onceover_views::query::limits::{KEY_ADDS_MAX, REMOTE_ADD_BYTES_MAX, WHY_ADDS_SCAN_MAX};
+use onceover_views::text::decision::recent_sentence;
+use onceover_views::text::words::plural;
 use serde_json::Value;
 
 /// The result of searching a queue's adds, newest first.

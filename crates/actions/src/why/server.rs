@@ -9,8 +9,8 @@ use onceover_backend::{
     System,
 };
 use onceover_connect::ServerUrl;
-use onceover_explain::query::limits::{WHY_ADDS_TIME_MAX, WHY_QUEUES_MAX, WHY_QUEUES_MIN, WHY_SEARCH_TIME_MAX};
-use onceover_explain::text::content::incomplete_note;
+use onceover_views::query::limits::{WHY_ADDS_TIME_MAX, WHY_QUEUES_MAX, WHY_QUEUES_MIN, WHY_SEARCH_TIME_MAX};
+use onceover_views::text::content::incomplete_note;
 
 /// Answers what an add to `queue` with this key or job ID would do now. `address` is used in the commands of the fixes. `known` has
 /// rows from a cache or an add log, which can show more than the server's own records.

@@ -78,7 +78,7 @@ impl CoreView<'_> {
     }
 }
 
-/// `crates/client/src/onceover/redis.rs` reads the fields.
+/// `crates/backend-bunqueue/src/onceover/redis.rs` reads the fields.
 pub(crate) fn summary(core: &CoreView<'_>, with_job_ids: bool) -> Value {
     let (queues, mut error) = match core.redis_queue_ids() {
         Ok(queues) => (queues, None),

@@ -8,8 +8,8 @@ mod selection;
 use crate::FAILURE;
 use crate::listing::Listing;
 use onceover_backend::{Backend, Error, ErrorKind};
-use onceover_explain::text::words::code;
 use onceover_terminal as terminal;
+use onceover_views::text::words::code;
 
 /// The exit code if anything is stuck.
 const STUCK: u8 = 3;

@@ -14,9 +14,9 @@ use onceover_backend::{
     QueueName, QueueSystem, System,
 };
 use onceover_connect::{AllQueues, ServerUrl};
-use onceover_explain::rows::finding::{Code, Span};
-use onceover_explain::text::content::incomplete_note;
-use onceover_explain::text::words::{code, count, plural, visible};
+use onceover_views::rows::finding::{Code, Span};
+use onceover_views::text::content::incomplete_note;
+use onceover_views::text::words::{code, count, plural, visible};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 /// The dormant queues that their line names.

@@ -1,9 +1,9 @@
 //! Formats the findings for `onceoverd check`.
 
 use onceover_backend::QueueName;
-use onceover_explain::rows::finding::{Finding, NextStep, is_named};
-use onceover_explain::text::queue_health::elapsed;
-use onceover_explain::text::{shell, visible};
+use onceover_views::rows::finding::{Finding, NextStep, is_named};
+use onceover_views::text::queue_health::elapsed;
+use onceover_views::text::{shell, visible};
 use serde_json::{Value, json};
 
 pub struct Row {

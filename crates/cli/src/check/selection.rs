@@ -2,7 +2,7 @@
 
 use onceover_args::check::CheckOptions;
 use onceover_backend::{Queue, QueueIdentity, QueueName, QueueSystem};
-use onceover_explain::rows::finding::Code;
+use onceover_views::rows::finding::Code;
 
 /// Returns the only queue to check, if that can be read without listing the others.
 pub fn single_queue(options: &CheckOptions) -> Option<&str> {

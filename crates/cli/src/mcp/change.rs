@@ -11,7 +11,7 @@ use onceover_actions::keys::{self, DeferredAdd};
 use onceover_activity::{Change, Verb};
 use onceover_backend::{Content, Job, JobChange, QueueName, Selection};
 use onceover_connect::{NamedQueue, ServerUrl};
-use onceover_explain::text::visible;
+use onceover_views::text::visible;
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::model::JsonObject;
 use rmcp::{schemars, tool, tool_router};

@@ -140,7 +140,7 @@ impl McpServer {
         }
         if texts.len() > 1 {
             for (text, name) in texts.iter_mut().zip(names) {
-                *text = format!("Queue {}\n{text}", onceover_explain::text::words::visible(&name.to_string()));
+                *text = format!("Queue {}\n{text}", onceover_views::text::words::visible(&name.to_string()));
             }
         }
         Ok(texts.join("\n\nAnother queue has the same name.\n"))

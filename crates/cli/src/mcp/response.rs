@@ -8,12 +8,12 @@ use crate::mcp::size::{BODY_BYTES_MAX, encoded_len};
 use onceover_backend::{
     Add, Content, Duplicates, Job, JobDetail, JobState, Key, KeyKind, LARGE_BYTES, Omission, Queue, format_bytes,
 };
-use onceover_explain::text::decision::full_sentence;
-use onceover_explain::text::key::{holder, time_left};
-use onceover_explain::text::queue::limits;
-use onceover_explain::text::queue_health::describe as describe_status;
-use onceover_explain::text::record::end_sentence;
-use onceover_explain::text::visible;
+use onceover_views::text::decision::full_sentence;
+use onceover_views::text::key::{holder, time_left};
+use onceover_views::text::queue::limits;
+use onceover_views::text::queue_health::describe as describe_status;
+use onceover_views::text::record::end_sentence;
+use onceover_views::text::visible;
 use rmcp::schemars;
 use serde::Deserialize;
 use std::time::Duration;
@@ -162,7 +162,7 @@ pub fn key(key: &Key) -> String {
         fields += &format!(", ignoredAdds: {}", key.duplicates.map_or_else(|| "unknown".to_owned(), count));
     }
     let unchecked = unchecked_note(key)
-        .or_else(|| onceover_explain::text::key::assumption(key))
+        .or_else(|| onceover_views::text::key::assumption(key))
         .map_or_else(String::new, |note| format!(" {}", visible(&note)));
     format!("{name} in {queue} ({}): {}{unchecked} [{fields}]", time_left(key), holder(key))
 }

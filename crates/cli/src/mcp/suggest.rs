@@ -1,7 +1,7 @@
 //! Suggests calls of the tools that make changes. Each call includes the state that was read, so it cannot apply to another.
 
 use onceover_backend::{Backend, Error, Job, JobAction, JobChange};
-use onceover_explain::api::view::{FixAction, Why};
+use onceover_views::api::view::{FixAction, Why};
 use serde_json::json;
 
 const HEADING: &str =

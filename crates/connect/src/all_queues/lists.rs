@@ -9,7 +9,7 @@ use onceover_backend::{
     KeyKind, Omission, Page, Pages, Queue, QueueName, QueueSystem, Result, Schedule, System, Verdict, async_trait,
     scripted,
 };
-use onceover_client::{Client, parse};
+use onceover_backend_bunqueue::{Client, parse};
 use std::collections::{BTreeMap, BTreeSet};
 
 #[async_trait]

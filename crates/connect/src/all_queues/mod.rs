@@ -11,7 +11,7 @@ use crate::{Protocol, ServerUrl, broker_address};
 use onceover_backend::{
     AddsMode, Backend, BoxFuture, Capability, Error, ErrorKind, Guarded, Namesakes, Omission, QueueSystem, Result,
 };
-use onceover_client::{BrokerBackend, Client, RedisSummary};
+use onceover_backend_bunqueue::{BrokerBackend, Client, RedisSummary};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::Mutex;

@@ -2,7 +2,7 @@
 
 use super::AllQueues;
 use onceover_backend::{Backend, Error, ErrorKind, JobDetail, QueueSystem, Result, System};
-use onceover_client::Client;
+use onceover_backend_bunqueue::Client;
 
 impl AllQueues {
     /// Adds the recorded runs to a job, if the server is a broker that has them.

@@ -200,7 +200,7 @@ impl ServerUrl {
     }
 
     fn base_path(&self) -> &str {
-        if let Server::Link(link) = &self.server { onceover_client::base_path(link) } else { "" }
+        if let Server::Link(link) = &self.server { onceover_backend_bunqueue::base_path(link) } else { "" }
     }
 
     fn link_value(&self, name: &str) -> Option<&str> {

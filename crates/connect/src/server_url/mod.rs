@@ -290,7 +290,7 @@ impl fmt::Display for ServerUrl {
         let secure = if self.tls.is_some() { "s" } else { "" };
         match &self.server {
             Server::Link(url) => {
-                write!(out, "{}{}/", url.origin().ascii_serialization(), onceover_client::base_path(url))?
+                write!(out, "{}{}/", url.origin().ascii_serialization(), onceover_backend_bunqueue::base_path(url))?
             }
             Server::Bunqueue(at) => write!(out, "bunqueue{secure}://{at}")?,
             Server::RedisSocket(path) => write!(out, "unix://{user}{}", utf8_percent_encode(path, ESCAPED_IN_PATH))?,

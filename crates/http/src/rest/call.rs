@@ -8,7 +8,7 @@ use onceover_broker::observe::monitor;
 use onceover_broker::{BrokerDown, BrokerHandle};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
-use onceover_explain::text::decision::sentence;
+use onceover_views::text::decision::sentence;
 use onceover_wire::decode;
 use onceover_wire::encode::{EncodeCtx, encode_error, encode_hello, encode_pong, encode_reply};
 use onceover_wire::frame::{FRAME_HEADER_BYTES, write_frame};

@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use onceover_broker::{BrokerHandle, RejectedAdd};
 use onceover_engine::model::key::DecisionCode;
-use onceover_explain::rows::add::explain_invalid_add;
+use onceover_views::rows::add::explain_invalid_add;
 use serde_json::json;
 
 /// What is known about a request that may be rejected before its body is decoded.

@@ -5,8 +5,8 @@ use crate::rest::{Rest, param, respond, unavailable};
 use axum::extract::{RawPathParams, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use onceover_explain::api::view::ApiErrorCode;
 use onceover_inspect::rest::why;
+use onceover_views::api::view::ApiErrorCode;
 use serde_json::{Value, json};
 use std::sync::Arc;
 

@@ -5,12 +5,12 @@
 use onceover_actions::queues::clean_change;
 use onceover_activity::{Change, Ending, Outcome, Verb, quoted};
 use onceover_connect::ServerUrl;
-use onceover_explain::api::request::{
+use onceover_views::api::request::{
     BrokerAction, ConnectionRequest, JobSelection, KeyRef, QueueAction, Request, WebhookVerb,
 };
-use onceover_explain::api::view::{Action, ApiError, ApiErrorCode, DataChoice, RefusalCode, Reply, SettingChange};
-use onceover_explain::rows::values::split_qualified_id;
-use onceover_explain::text::words::{plural, queue_name, state_name, state_word};
+use onceover_views::api::view::{Action, ApiError, ApiErrorCode, DataChoice, RefusalCode, Reply, SettingChange};
+use onceover_views::rows::values::split_qualified_id;
+use onceover_views::text::words::{plural, queue_name, state_name, state_word};
 use std::path::Path;
 
 const RESTORE_KEYS: Verb = Verb::new("restore-keys", "Restore", "Restored");

@@ -4,10 +4,10 @@ use crate::adds::export::{csv_cell, format_timestamp};
 use onceover_activity::{ActivityLog, Entry, Server};
 use onceover_connect::ServerUrl;
 use onceover_engine::time::Timestamp;
-use onceover_explain::api::request::{ActivityRequest, ExportFormat};
-use onceover_explain::api::result::bad_request;
-use onceover_explain::api::view::{ActivityPage, ActivityRow, ApiError, ApiErrorCode, ExportChunk, Reply};
-use onceover_explain::text::words::visible_sentence;
+use onceover_views::api::request::{ActivityRequest, ExportFormat};
+use onceover_views::api::result::bad_request;
+use onceover_views::api::view::{ActivityPage, ActivityRow, ApiError, ApiErrorCode, ExportChunk, Reply};
+use onceover_views::text::words::visible_sentence;
 use serde_json::json;
 use std::collections::HashMap;
 

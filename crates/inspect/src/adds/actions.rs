@@ -6,8 +6,8 @@ use onceover_backend::Refusal;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::deduplication_rule::as_sent;
 use onceover_engine::model::job_spec::Add;
-use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::RefusalCode;
+use onceover_views::api::result::{Outcome, done, refused};
+use onceover_views::api::view::RefusalCode;
 
 /// Returns a logged add as its client sent it.
 ///

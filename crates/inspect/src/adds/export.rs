@@ -11,11 +11,11 @@ use onceover_broker::BrokerHandle;
 use onceover_broker::add_log::AddEntry;
 use onceover_engine::model::job_spec::Add;
 use onceover_engine::time::Timestamp;
-use onceover_explain::api::request::{AddsQuery, ExportFormat, ExportRequest};
-use onceover_explain::api::view::{AddRow, ApiError, ExportChunk, IdKind};
-use onceover_explain::compose::{draft, send};
-use onceover_explain::payload;
-use onceover_explain::rows::add::client_name;
+use onceover_views::api::request::{AddsQuery, ExportFormat, ExportRequest};
+use onceover_views::api::view::{AddRow, ApiError, ExportChunk, IdKind};
+use onceover_views::compose::{draft, send};
+use onceover_views::payload;
+use onceover_views::rows::add::client_name;
 use serde_json::{Map, Value, json};
 
 /// A chunk ends with the first entry that takes it past this size.

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::testing::TestBroker;
-use onceover_explain::payload::parse;
+use onceover_views::payload::parse;
 use serde_json::{Value as Json, json};
 
 fn diff(lost: &str, kept: &str) -> Option<String> {

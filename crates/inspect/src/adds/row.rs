@@ -6,13 +6,13 @@ use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::fault::Fault;
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
-use onceover_explain::api::view::{AddRow, BulkPosition, Chip, FactKind, IdKind};
-use onceover_explain::payload;
-use onceover_explain::rows::add::{AddFacts, explain_invalid_add, work_view};
-use onceover_explain::rows::remote::add_row;
-use onceover_explain::rows::values::{Data, Id, Queue};
-use onceover_explain::text::record::end_view;
-use onceover_explain::text::{decision, words};
+use onceover_views::api::view::{AddRow, BulkPosition, Chip, FactKind, IdKind};
+use onceover_views::payload;
+use onceover_views::rows::add::{AddFacts, explain_invalid_add, work_view};
+use onceover_views::rows::remote::add_row;
+use onceover_views::rows::values::{Data, Id, Queue};
+use onceover_views::text::record::end_view;
+use onceover_views::text::{decision, words};
 use std::cell::Cell;
 
 /// Returns the facts about an add. `budget` counts the payload bytes that a search may still read.

@@ -2,7 +2,7 @@
 
 use onceover_broker::with_suffix;
 use onceover_broker::{BrokerHandle, Progress, check_backup_source, check_backup_target};
-use onceover_explain::text::words::code;
+use onceover_views::text::words::code;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};

@@ -9,9 +9,9 @@ use onceover_engine::api::reply::WorkerRecord;
 use onceover_engine::api::view::{JobsQuery, ScanAction};
 use onceover_engine::model::ids::ConnId;
 use onceover_engine::model::job_state::JobState;
-use onceover_explain::api::view::{ClientProcess, ClientRole, ClientsView, Lease, ProtocolProblem, WorkerRow};
-use onceover_explain::query::limits::{LEASES_SHOWN_MAX, PROBLEMS_MAX};
 use onceover_redis_server::ClientReport;
+use onceover_views::api::view::{ClientProcess, ClientRole, ClientsView, Lease, ProtocolProblem, WorkerRow};
+use onceover_views::query::limits::{LEASES_SHOWN_MAX, PROBLEMS_MAX};
 use std::collections::{BTreeMap, HashMap};
 
 /// Connections are grouped by process if it is known.

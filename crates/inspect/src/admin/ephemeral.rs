@@ -4,10 +4,10 @@ use crate::query::core_access::{broker_error, read_core};
 use onceover_broker::testing::ClockStart;
 use onceover_broker::{BrokerHandle, TestingError};
 use onceover_engine::time::Millis;
-use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::RefusalCode;
-use onceover_explain::text::words::exact_duration;
 use onceover_redis_server::RedisService;
+use onceover_views::api::result::{Outcome, done, refused};
+use onceover_views::api::view::RefusalCode;
+use onceover_views::text::words::exact_duration;
 
 pub async fn skip_ahead(broker: &BrokerHandle, redis: &RedisService, ms: u64) -> Outcome {
     let by = Millis(i64::try_from(ms).unwrap_or(i64::MAX));

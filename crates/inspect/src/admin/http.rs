@@ -1,8 +1,8 @@
 //! Turns the host program's HTTP API on and off.
 
 use crate::admin::settings::Settings;
-use onceover_explain::api::result::{done, refused};
-use onceover_explain::api::view::{ActionResult, RefusalCode};
+use onceover_views::api::result::{done, refused};
+use onceover_views::api::view::{ActionResult, RefusalCode};
 use std::net::SocketAddr;
 
 /// Controls the HTTP server, which the host program runs.

@@ -2,8 +2,8 @@
 
 use crate::query::core_access::read_core;
 use onceover_broker::{BrokerHandle, BrokerStatus};
-use onceover_explain::api::result::{Outcome, bad_request, done, refused};
-use onceover_explain::api::view::RefusalCode;
+use onceover_views::api::result::{Outcome, bad_request, done, refused};
+use onceover_views::api::view::RefusalCode;
 use std::net::SocketAddr;
 
 /// Listens on another port at the same IP address.

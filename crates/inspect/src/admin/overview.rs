@@ -12,11 +12,11 @@ use onceover_broker::{BrokerHandle, BrokerStatus, CoreView, ListenError};
 use onceover_engine::model::key;
 use onceover_engine::model::limits::{SWEEP_INTERVAL, WORKER_EXPIRES_AFTER};
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_explain::api::result::placeholder;
-use onceover_explain::api::view::{BrokerState, DedupWindow, NavCounts, Notice, Overview};
-use onceover_explain::rows::add::client_name;
-use onceover_explain::text::words::duration;
 use onceover_redis_server::ClientReport;
+use onceover_views::api::result::placeholder;
+use onceover_views::api::view::{BrokerState, DedupWindow, NavCounts, Notice, Overview};
+use onceover_views::rows::add::client_name;
+use onceover_views::text::words::duration;
 use std::net::SocketAddr;
 
 /// Number of recent adds searched for the last client when none is connected.

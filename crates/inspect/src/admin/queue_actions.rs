@@ -5,9 +5,9 @@ use onceover_actions::ui::queues::queue_gone;
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, DeadLetterCommand, DlqPatch, QueueCommand, StallPatch};
 use onceover_engine::time::Millis;
-use onceover_explain::api::result::{Outcome, bad_request, done, refused};
-use onceover_explain::api::view::{ActionResult, ApiError, ConfigureQueue, RefusalCode};
-use onceover_explain::text::words::code;
+use onceover_views::api::result::{Outcome, bad_request, done, refused};
+use onceover_views::api::view::{ActionResult, ApiError, ConfigureQueue, RefusalCode};
+use onceover_views::text::words::code;
 use std::sync::Arc;
 
 /// Returns a refusal if the queue does not exist. Clients may pause a future queue, but the UI acts only on existing

@@ -7,11 +7,11 @@ use onceover_engine::api::command::{Command, GroupAction, GroupCommand, LimitCom
 use onceover_engine::api::view::GroupView;
 use onceover_engine::model::settings::{Limits, Rate};
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_explain::api::request::{GroupPause, LimitChange, QueueRef};
-use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::{ApiError, ApiErrorCode, GroupRow, GroupsView, QueueLimits, RateLimit, RefusalCode};
-use onceover_explain::query::limits::GROUPS_SHOWN_MAX;
-use onceover_explain::text::words::{code, exact_duration, plural, remaining_time};
+use onceover_views::api::request::{GroupPause, LimitChange, QueueRef};
+use onceover_views::api::result::{Outcome, done, refused};
+use onceover_views::api::view::{ApiError, ApiErrorCode, GroupRow, GroupsView, QueueLimits, RateLimit, RefusalCode};
+use onceover_views::query::limits::GROUPS_SHOWN_MAX;
+use onceover_views::text::words::{code, exact_duration, plural, remaining_time};
 use std::sync::Arc;
 
 /// The largest integer that JavaScript clients can represent exactly.

@@ -7,8 +7,8 @@ use onceover_backend::Queue;
 use onceover_broker::CoreView;
 use onceover_engine::api::view::QueueView;
 use onceover_engine::time::Millis;
-use onceover_explain::api::view::{Action, ActionStatus, QueueConfig, QueueRow, QueuesView};
-use onceover_explain::text::queue_health::status_row;
+use onceover_views::api::view::{Action, ActionStatus, QueueConfig, QueueRow, QueuesView};
+use onceover_views::text::queue_health::status_row;
 
 /// Lists queues by name. Runs on the core thread.
 pub fn view(core: &CoreView<'_>) -> QueuesView {

@@ -1,10 +1,10 @@
 //! Turns the local broker's extra Redis port on and off.
 
 use crate::admin::settings::Settings;
-use onceover_explain::api::result::{done, refused};
-use onceover_explain::api::view::{ActionResult, RefusalCode};
-use onceover_explain::text::words::capitalize;
 use onceover_redis_server::RedisService;
+use onceover_views::api::result::{done, refused};
+use onceover_views::api::view::{ActionResult, RefusalCode};
+use onceover_views::text::words::capitalize;
 
 /// Opens or closes the port, and saves the choice for the next start.
 pub async fn switch(settings: &Settings, port: &RedisService, on: bool) -> ActionResult {

@@ -6,11 +6,11 @@ use onceover_engine::api::command::{Command, RuleCommand};
 use onceover_engine::model::deduplication_rule::DeduplicationRule;
 use onceover_engine::model::ids::EntryId;
 use onceover_engine::time::Millis;
-use onceover_explain::api::request::{BrokerAction, Request, RuleOptions, SetRule};
-use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::{ActionResult, ActiveRule, ApiError, ApiErrorCode, RefusalCode, RulePreview};
-use onceover_explain::text::rule::{CHANGED_AFTER_PREVIEW, release_warning, sentence};
-use onceover_explain::text::words::code;
+use onceover_views::api::request::{BrokerAction, Request, RuleOptions, SetRule};
+use onceover_views::api::result::{Outcome, done, refused};
+use onceover_views::api::view::{ActionResult, ActiveRule, ApiError, ApiErrorCode, RefusalCode, RulePreview};
+use onceover_views::text::rule::{CHANGED_AFTER_PREVIEW, release_warning, sentence};
+use onceover_views::text::words::code;
 use std::sync::Arc;
 
 /// Converts a requested rule to the engine's type and validates it. The error names the invalid field.

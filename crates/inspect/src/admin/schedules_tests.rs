@@ -7,7 +7,7 @@ use onceover_engine::model::job_spec::{JobSpec, RareOptions};
 use onceover_engine::model::schedule::ScheduleSpec;
 use onceover_engine::time::Millis;
 use onceover_engine::time::calendar::Pattern;
-use onceover_explain::text::words::exact_duration;
+use onceover_views::text::words::exact_duration;
 use serde_json::{Value, json};
 
 fn save(bench: &TestBroker, name: &str, timing: Timing, timezone: Option<&str>, key: Option<&str>) {

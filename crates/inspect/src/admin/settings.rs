@@ -12,13 +12,13 @@ use crate::server::LocalServer;
 use onceover_broker::common::config::parse_path;
 use onceover_broker::{BrokerHandle, DataError, DataLocation, Progress};
 use onceover_engine::api::command::{ChunkedCommand, Command};
-use onceover_explain::api::result::{Outcome, bad_request, done, refused};
-use onceover_explain::api::view::{
-    ActionResult, ApiError, DataChoice, DataKind, DedupWindow, RefusalCode, SettingChange, SettingsView,
-};
-use onceover_explain::text::words::{capitalize, code, plural};
 use onceover_migrate::{Import, Move};
 use onceover_redis_server::{Entrance, RedisService};
+use onceover_views::api::result::{Outcome, bad_request, done, refused};
+use onceover_views::api::view::{
+    ActionResult, ApiError, DataChoice, DataKind, DedupWindow, RefusalCode, SettingChange, SettingsView,
+};
+use onceover_views::text::words::{capitalize, code, plural};
 use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use std::net::{IpAddr, SocketAddr};

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::testing::TestBroker;
-use onceover_explain::api::view::ApiErrorCode;
+use onceover_views::api::view::ApiErrorCode;
 use serde_json::{Value, json};
 
 fn change(bench: &TestBroker, change: Value) -> Value {

@@ -2,9 +2,9 @@
 
 use onceover_activity::{Ending, Outcome};
 use onceover_broker::{BrokerHandle, Progress};
-use onceover_explain::api::result::{done, refused};
-use onceover_explain::api::view::{ActionResult, RefusalCode};
 use onceover_migrate::{Error, Finished, Move, MovePlan, plan_move};
+use onceover_views::api::result::{done, refused};
+use onceover_views::api::view::{ActionResult, RefusalCode};
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::VecDeque;
 
@@ -61,6 +61,6 @@ pub fn report(result: Result<Finished, Error>) -> ActionResult {
 fn failure(error: &Error) -> ActionResult {
     // Without a record, the broker has stopped in the middle.
     let ending = error.record().cloned().map_or_else(|| Ending::new(Outcome::Unconfirmed), Ending::from);
-    let message = onceover_explain::text::words::capitalize(&error.to_string());
+    let message = onceover_views::text::words::capitalize(&error.to_string());
     ActionResult { ending: Some(ending), ..refused(RefusalCode::NotPossible, message) }
 }

@@ -11,22 +11,22 @@ use crate::query::local_queue;
 use crate::server::LocalServer;
 use onceover_actions::patterns::rejected_adds;
 use onceover_backend::{Instant, JobState, Queue, UNWRITABLE_DATABASE, WORKER_RESTART_MS};
+use onceover_backend_view::findings::{Findings, QueueState};
 use onceover_broker::add_log::sample_jobs::is_sample_queue;
 use onceover_broker::alert_store::AlertFile;
 use onceover_broker::{BrokerHandle, CoreView, RaisedAlert};
 use onceover_engine::api::view::QueueView;
 use onceover_engine::time::Timestamp;
-use onceover_explain::api::request::HistoryQuery;
-use onceover_explain::api::result::Outcome;
-use onceover_explain::api::view::{
-    ActionResult, Alert, AlertCause, AlertSummary, AlertsView, ApiError, HistoryView, UndetectedAlert,
-};
-use onceover_explain::text::words::plural;
-use onceover_inspect_remote::findings::{Findings, QueueState};
 use onceover_monitoring::alerts::monitor::{Check, QueueMetrics};
 use onceover_monitoring::alerts::remote::RemoteTrackers;
 use onceover_monitoring::alerts::tracker::{Changes, Tracker, not_saved};
 use onceover_monitoring::alerts::{AlertCauseExt, MuteTarget};
+use onceover_views::api::request::HistoryQuery;
+use onceover_views::api::result::Outcome;
+use onceover_views::api::view::{
+    ActionResult, Alert, AlertCause, AlertSummary, AlertsView, ApiError, HistoryView, UndetectedAlert,
+};
+use onceover_views::text::words::plural;
 use parking_lot::Mutex;
 
 use std::collections::HashMap;

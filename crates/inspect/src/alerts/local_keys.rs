@@ -9,9 +9,9 @@ use onceover_broker::CoreView;
 use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::{EntryId, QueueId};
 use onceover_engine::model::key::{DecisionCode, KeyEntry, Outcome};
-use onceover_explain::api::view::KeyAlertCode;
-use onceover_explain::query::limits::KEY_STEP_MAX;
-use onceover_explain::rows::key_warnings::{POSTPONED_WITHIN, POSTPONEMENTS_MAX};
+use onceover_views::api::view::KeyAlertCode;
+use onceover_views::query::limits::KEY_STEP_MAX;
+use onceover_views::rows::key_warnings::{POSTPONED_WITHIN, POSTPONEMENTS_MAX};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! Tests the alert requests of a running broker.
 
 use crate::testing::TestBroker;
-use onceover_explain::api::view::ApiErrorCode;
+use onceover_views::api::view::ApiErrorCode;
 use serde_json::{Value, json};
 
 fn alerts(bench: &TestBroker) -> Value {

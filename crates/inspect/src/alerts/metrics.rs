@@ -2,8 +2,8 @@
 
 use crate::Inspector;
 use onceover_backend::{BoxFuture, Instant};
-use onceover_explain::api::view::ApiError;
 use onceover_monitoring::alerts::metrics::status;
+use onceover_views::api::view::ApiError;
 use std::time::Duration;
 
 /// Prometheus gives up after 10s by default.

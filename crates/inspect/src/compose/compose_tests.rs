@@ -3,7 +3,7 @@
 use crate::testing::TestBroker;
 use onceover_engine::api::command::Command;
 use onceover_engine::model::job_spec::Payload;
-use onceover_explain::api::view::ApiErrorCode;
+use onceover_views::api::view::ApiErrorCode;
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -27,8 +27,8 @@ fn logged_payload(bench: &TestBroker, seq: u64) -> Payload {
 
 /// Adds a job with a raw MessagePack payload, which may hold values that JSON cannot express.
 fn add_raw(bench: &TestBroker, data: &[u8]) {
-    let add = onceover_explain::compose::send::add(
-        &onceover_explain::api::request::NewAdd { queue: "q".into(), ..Default::default() },
+    let add = onceover_views::compose::send::add(
+        &onceover_views::api::request::NewAdd { queue: "q".into(), ..Default::default() },
         Some(data),
     )
     .unwrap();
@@ -210,7 +210,7 @@ fn log_can_be_exported_and_cleared() {
     let seqs: Vec<u64> = lines.iter().map(|line| line["seq"].as_u64().unwrap()).collect();
     assert_eq!(seqs, (1..=451).rev().collect::<Vec<_>>());
     assert_eq!(
-        onceover_explain::payload::parse(lines[0]["data"].as_str().unwrap(), Some(NON_JSON_PAYLOAD)).unwrap(),
+        onceover_views::payload::parse(lines[0]["data"].as_str().unwrap(), Some(NON_JSON_PAYLOAD)).unwrap(),
         NON_JSON_PAYLOAD
     );
     let row = &lines[1];

@@ -6,9 +6,9 @@ use crate::query::core_access::read_core;
 use crate::query::data::{can_replay, full_payload};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::job_spec::Payload;
-use onceover_explain::api::result::not_found;
-use onceover_explain::api::view::{ApiError, Text};
-use onceover_explain::payload;
+use onceover_views::api::result::not_found;
+use onceover_views::api::view::{ApiError, Text};
+use onceover_views::payload;
 use onceover_wire::long_integer::{exact_payload, for_each_rounded};
 
 /// Limits the text form of a payload. The frame decoder enforces the limit on the encoded payload.

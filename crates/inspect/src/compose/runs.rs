@@ -3,14 +3,14 @@
 use crate::query::core_access::read_core;
 use onceover_actions::ui::adds;
 use onceover_actions::ui::details::DetailSource;
+use onceover_backend_bunqueue::Push;
 use onceover_broker::BrokerHandle;
 use onceover_broker::load::run::{RUN_CONNECTIONS, RUN_GAP_MAX, RUN_TIMES, RunPlan, RunState, RunStats};
-use onceover_client::Push;
 use onceover_engine::time::Millis;
-use onceover_explain::api::request::StartRun;
-use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode, RunProgress, RunView};
-use onceover_explain::text::words::{count, duration, plural};
+use onceover_views::api::request::StartRun;
+use onceover_views::api::result::{Outcome, done, refused};
+use onceover_views::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode, RunProgress, RunView};
+use onceover_views::text::words::{count, duration, plural};
 use std::time::Duration;
 
 pub async fn start(broker: &BrokerHandle, source: &dyn DetailSource, request: StartRun) -> Outcome {

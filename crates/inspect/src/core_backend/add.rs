@@ -12,12 +12,12 @@ use onceover_broker::add_log::AddEntry;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::key::FreedBy;
-use onceover_explain::api::result::add_not_found;
-use onceover_explain::api::view::ApiError;
-use onceover_explain::rows::values::payload_text;
-use onceover_explain::text::decision::{KeyChange, key_states};
-use onceover_explain::text::options::requested;
-use onceover_explain::text::words::backend_state;
+use onceover_views::api::result::add_not_found;
+use onceover_views::api::view::ApiError;
+use onceover_views::rows::values::payload_text;
+use onceover_views::text::decision::{KeyChange, key_states};
+use onceover_views::text::options::requested;
+use onceover_views::text::words::backend_state;
 
 pub async fn open(broker: &BrokerHandle, seq: u64) -> Result<OpenedAdd, ApiError> {
     let found = read_core(broker, move |core| {

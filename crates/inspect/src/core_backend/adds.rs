@@ -4,8 +4,8 @@ use crate::core_backend::read;
 use onceover_backend::{Add, Content, Omission, Page, Pages, Result, async_trait};
 use onceover_broker::BrokerHandle;
 use onceover_broker::add_log::{AddEntry, LoggedAdd};
-use onceover_explain::text::decision::logged_sentence;
-use onceover_explain::text::words::visible;
+use onceover_views::text::decision::logged_sentence;
+use onceover_views::text::words::visible;
 
 /// Entries that are read in one step on the core thread.
 const PAGE_ENTRIES: usize = 1_000;

@@ -15,9 +15,9 @@ use onceover_backend::{Add, QueueName, async_trait};
 use onceover_broker::CoreView;
 use onceover_broker::add_log::AddEntry;
 use onceover_engine::model::ids::JobId;
-use onceover_explain::api::result::add_not_found;
-use onceover_explain::api::view::ApiError;
-use onceover_explain::query::limits::WHY_KNOWN_ADDS_MAX;
+use onceover_views::api::result::add_not_found;
+use onceover_views::api::view::ApiError;
+use onceover_views::query::limits::WHY_KNOWN_ADDS_MAX;
 use std::collections::BTreeSet;
 
 #[async_trait]

@@ -6,8 +6,8 @@ use onceover_backend::{self as backend, Content, FlowLink, FlowNode, LinkKind, O
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::PlannedChange;
 use onceover_engine::model::ids::JobId;
-use onceover_explain::query::job_errors::last_error_message;
-use onceover_explain::query::limits::FLOW_JOBS_MAX;
+use onceover_views::query::job_errors::last_error_message;
+use onceover_views::query::limits::FLOW_JOBS_MAX;
 use std::collections::HashSet;
 
 pub async fn nodes(broker: &BrokerHandle, ids: Vec<String>) -> Result<Vec<FlowNode>> {

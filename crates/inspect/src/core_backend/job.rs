@@ -15,8 +15,8 @@ use onceover_engine::model::job::{Blob, FailureReason, Job, TimelineEntry};
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState as State;
 use onceover_engine::model::limits::TIMELINE_MAX;
-use onceover_explain::api::view::Action;
-use onceover_explain::query::job_errors::{finish_time, last_error_message};
+use onceover_views::api::view::Action;
+use onceover_views::query::job_errors::{finish_time, last_error_message};
 use onceover_wire::markers::with_current_markers;
 
 const CHILDREN_MAX: usize = 1_000;

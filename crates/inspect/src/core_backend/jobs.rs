@@ -12,8 +12,8 @@ use onceover_engine::api::command::{Command, JobCommand, PlannedChange, PlannedJ
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::model::job::{Job, StoredState};
-use onceover_explain::api::view::Action;
-use onceover_explain::text::words::backend_state;
+use onceover_views::api::view::Action;
+use onceover_views::text::words::backend_state;
 use std::collections::HashSet;
 
 /// Returns the [`backend::Job::version`], which has everything that the engine needs to recognize the job.

@@ -14,8 +14,8 @@ use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Job;
 use onceover_engine::model::key::{DedupWindow, KeyEntry};
-use onceover_explain::api::view::Action;
-use onceover_explain::query::limits::{KEY_ADDS_MAX, LOG_SCAN_MAX, TEXT_BYTES_MAX};
+use onceover_views::api::view::Action;
+use onceover_views::query::limits::{KEY_ADDS_MAX, LOG_SCAN_MAX, TEXT_BYTES_MAX};
 
 const OWNER_ACTIONS: [Action; 4] = [Action::Retry, Action::Remove, Action::Return, Action::Promote];
 

@@ -8,8 +8,8 @@ use onceover_engine::api::command::PlannedChange;
 use onceover_engine::api::view::{JobsQuery, ScanAction};
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::model::job_state::JobState;
-use onceover_explain::changes::queues::clean_state;
-use onceover_explain::text::words::{backend_state, backend_state_view, state_name};
+use onceover_views::changes::queues::clean_state;
+use onceover_views::text::words::{backend_state, backend_state_view, state_name};
 use std::sync::Arc;
 
 /// Reads the queue in steps, so that clients are served in between.

@@ -11,7 +11,7 @@ use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::time::Timestamp;
-use onceover_explain::text::words::backend_state;
+use onceover_views::text::words::backend_state;
 use onceover_wire::json::to_json;
 use std::collections::VecDeque;
 

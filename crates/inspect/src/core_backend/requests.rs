@@ -7,20 +7,20 @@ use onceover_backend::{
     AddEdits, AddRequest, AddResult, Decision, Error, ErrorKind, Job, LogSelection, OriginalAdd, PreparedAdd,
     QueueName, Result,
 };
+use onceover_backend_bunqueue::{FlowPush, Push, add_key, original_of_logged};
 use onceover_broker::add_log::AddEntry;
 use onceover_broker::{BrokerHandle, CallResponse, CoreView};
-use onceover_client::{FlowPush, Push, add_key, original_of_logged};
 use onceover_engine::api::command::{Command, FlowCommand, ScheduleCommand};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::api::reply::{Reply, ScheduleReply};
 use onceover_engine::model::job_spec::Add;
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::model::schedule::{LastRun, RunOutcome};
-use onceover_explain::compose::send::command;
-use onceover_explain::payload;
-use onceover_explain::text::decision::sentence;
-use onceover_explain::text::notes;
-use onceover_explain::text::words::{code, short_id};
+use onceover_views::compose::send::command;
+use onceover_views::payload;
+use onceover_views::text::decision::sentence;
+use onceover_views::text::notes;
+use onceover_views::text::words::{code, short_id};
 
 /// Clients wait while a page of the log is copied.
 const PAGE_ADDS_MAX: usize = 100;

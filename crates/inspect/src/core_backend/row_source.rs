@@ -13,11 +13,11 @@ use onceover_backend::{Cleanup, Error, Guarded, Instant, Job, Key, Owner, Purge,
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::{Generation, JobId};
-use onceover_explain::api::request::{JobsQuery, KeyRef, KeysQuery};
-use onceover_explain::api::view::{Action, ActionResult, ApiError, KeyRow};
-use onceover_explain::query::limits::{BULK_JOBS_MAX, BULK_KEYS_MAX, SAMPLE_ROWS};
-use onceover_explain::rows::key::parse_query;
-use onceover_explain::text::words::short_id;
+use onceover_views::api::request::{JobsQuery, KeyRef, KeysQuery};
+use onceover_views::api::view::{Action, ActionResult, ApiError, KeyRow};
+use onceover_views::query::limits::{BULK_JOBS_MAX, BULK_KEYS_MAX, SAMPLE_ROWS};
+use onceover_views::rows::key::parse_query;
+use onceover_views::text::words::short_id;
 use std::sync::Arc;
 
 /// The rows of the local broker's bunqueue queues. Clones share their plans.

@@ -11,9 +11,9 @@ use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::PlannedChange;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Job;
-use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::{Action, ActionResult, ApiError, JobsPreview, RefusalCode};
-use onceover_explain::text::words::short_id;
+use onceover_views::api::result::{Outcome, done, refused};
+use onceover_views::api::view::{Action, ActionResult, ApiError, JobsPreview, RefusalCode};
+use onceover_views::text::words::short_id;
 
 /// Says whether a skipped job is gone, has lost its key to another job, or has only changed.
 pub(super) fn explain_skipped(core: &CoreView<'_>, action: Action, id: &JobId, result: ActionResult) -> ActionResult {

@@ -1,6 +1,6 @@
 //! What the sample application's producers add, and when.
 
-use onceover_explain::api::request::NewAdd;
+use onceover_views::api::request::NewAdd;
 use serde_json::{Value, json};
 
 pub const QUEUES: [&str; 4] = ["docs", "search", "emails", "sales"];

@@ -3,9 +3,9 @@
 use crate::query::core_access::read_core;
 use onceover_broker::{BrokerHandle, StoreError};
 use onceover_engine::model::history::{ALL_QUEUES, HISTORY_QUEUES_MAX};
-use onceover_explain::api::request::HistoryQuery;
-use onceover_explain::api::view::{ApiError, ApiErrorCode, HistoryView};
 use onceover_monitoring::history::charts::{build_view, period};
+use onceover_views::api::request::HistoryQuery;
+use onceover_views::api::view::{ApiError, ApiErrorCode, HistoryView};
 
 /// Returns the chart data of the local broker.
 pub async fn view(broker: &BrokerHandle, query: HistoryQuery) -> Result<HistoryView, ApiError> {

@@ -9,11 +9,11 @@ use onceover_engine::api::view::{JobsQuery, ScanAction};
 use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::DecisionCode;
-use onceover_explain::api::request::HotspotsQuery;
-use onceover_explain::api::view::{ApiError, HotspotsView};
-use onceover_explain::query::job_errors::{finish_time, last_error_message};
-use onceover_explain::query::limits::LOG_STEP_MAX;
 use onceover_monitoring::history::hotspots::{FinishedJob, Hotspots};
+use onceover_views::api::request::HotspotsQuery;
+use onceover_views::api::view::{ApiError, HotspotsView};
+use onceover_views::query::job_errors::{finish_time, last_error_message};
+use onceover_views::query::limits::LOG_STEP_MAX;
 
 /// Computes the local broker's hotspots in batches, so that clients are served in between.
 pub async fn view(server: &LocalServer, query: HotspotsQuery) -> Result<HotspotsView, ApiError> {

@@ -9,9 +9,9 @@ use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::api::worker_command::Claim;
 use onceover_engine::model::ids::{Generation, JobId};
-use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::{Action, ActionResult, ApiError, RefusalCode};
-use onceover_explain::text::words::short_id;
+use onceover_views::api::result::{Outcome, done, refused};
+use onceover_views::api::view::{Action, ActionResult, ApiError, RefusalCode};
+use onceover_views::text::words::short_id;
 
 /// Replaces the payload of a job that has not started, or has failed. Refuses if `generation` or the payload's `version` is out of
 /// date.

@@ -1,7 +1,7 @@
 //! Tests for single and bulk job actions, sent as UI requests.
 
 use crate::testing::TestBroker;
-use onceover_explain::api::view::ApiErrorCode;
+use onceover_views::api::view::ApiErrorCode;
 use serde_json::{Value, json};
 
 fn job(bench: &TestBroker, id: &str) -> Value {

@@ -5,8 +5,8 @@ use onceover_backend::{JobAction, JobChange, JobLinks, JobState};
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
 use onceover_engine::model::key::KeyEntry;
-use onceover_explain::api::view::{Action, ActionStatus};
-use onceover_explain::text::words::{backend_state, code, short_id};
+use onceover_views::api::view::{Action, ActionStatus};
+use onceover_views::text::words::{backend_state, code, short_id};
 
 pub fn statuses(core: &CoreView<'_>, job: &Job, actions: &[Action]) -> Vec<ActionStatus> {
     actions.iter().map(|&action| ActionStatus::new(action, refusal(core, action, job))).collect()

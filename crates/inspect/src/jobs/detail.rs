@@ -9,15 +9,15 @@ use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::{Blob, Job};
 use onceover_engine::model::job_spec::Payload;
-use onceover_explain::api::request::JobPart;
-use onceover_explain::api::result::not_found;
-use onceover_explain::api::view::{ApiError, JobError, LogLine, Text};
-use onceover_explain::payload;
-use onceover_explain::query::job_errors::attempt_errors;
-use onceover_explain::query::limits::TEXT_BYTES_MAX;
-use onceover_explain::rows::values::payload_text;
-use onceover_explain::text::options::options;
-use onceover_explain::text::words;
+use onceover_views::api::request::JobPart;
+use onceover_views::api::result::not_found;
+use onceover_views::api::view::{ApiError, JobError, LogLine, Text};
+use onceover_views::payload;
+use onceover_views::query::job_errors::attempt_errors;
+use onceover_views::query::limits::TEXT_BYTES_MAX;
+use onceover_views::rows::values::payload_text;
+use onceover_views::text::options::options;
+use onceover_views::text::words;
 
 /// Returns one part of a job without truncation, as editable JSON that round-trips or, with `plain`, as plain JSON.
 pub async fn text(broker: &BrokerHandle, id: String, part: JobPart, plain: bool) -> Result<Text, ApiError> {

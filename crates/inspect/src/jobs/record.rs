@@ -4,9 +4,9 @@
 
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
-use onceover_explain::payload::quoted;
-use onceover_explain::query::job_errors::last_error_message;
-use onceover_explain::text::options::options;
+use onceover_views::payload::quoted;
+use onceover_views::query::job_errors::last_error_message;
+use onceover_views::text::options::options;
 use std::fmt::Write as _;
 
 /// Formats the record, using `format_payload` for the payload and the result.

@@ -11,15 +11,15 @@ use onceover_backend::record::RunOutcome;
 use onceover_broker::add_log::{AddEntry, LoggedAdd};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::JobId;
-use onceover_explain::api::request::{JobsQuery, RemovedJobs};
-use onceover_explain::api::result::bad_request;
-use onceover_explain::api::view::{Action, ActionStatus, ApiError, JobDetail, JobKey, JobRow, JobsPage, Removal};
-use onceover_explain::query::filter::Filter;
-use onceover_explain::query::limits::{LOG_STEP_MAX, PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
-use onceover_explain::rows::job::{Field, JobFacts, parse_filter};
-use onceover_explain::rows::values::{Data, Id, Queue, split_qualified_id};
-use onceover_explain::text::options::options;
-use onceover_explain::text::words::backend_state_view;
+use onceover_views::api::request::{JobsQuery, RemovedJobs};
+use onceover_views::api::result::bad_request;
+use onceover_views::api::view::{Action, ActionStatus, ApiError, JobDetail, JobKey, JobRow, JobsPage, Removal};
+use onceover_views::query::filter::Filter;
+use onceover_views::query::limits::{LOG_STEP_MAX, PAGE_ROWS_MAX, SEARCH_BYTES_MAX};
+use onceover_views::rows::job::{Field, JobFacts, parse_filter};
+use onceover_views::rows::values::{Data, Id, Queue, split_qualified_id};
+use onceover_views::text::options::options;
+use onceover_views::text::words::backend_state_view;
 use std::cell::Cell;
 
 /// Starts the cursor of a list, or the ID of a job, that goes by an add's sequence number.

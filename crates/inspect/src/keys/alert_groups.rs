@@ -8,11 +8,11 @@ use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::{EntryId, QueueId};
 use onceover_engine::model::key::KeyEntry;
 use onceover_engine::time::Timestamp;
-use onceover_explain::api::view::{ApiError, KeyAlert, KeyAlertCode, KeyAlertGroup, KeyAlertsView};
-use onceover_explain::query::limits::KEY_ALERT_ROWS_MAX;
-use onceover_explain::rows::alert_codes::{AlertCodes, severity, severity_index};
-use onceover_explain::rows::key_warnings::{POSTPONEMENTS_MAX, adds_were};
-use onceover_explain::text::words::{code, plural};
+use onceover_views::api::view::{ApiError, KeyAlert, KeyAlertCode, KeyAlertGroup, KeyAlertsView};
+use onceover_views::query::limits::KEY_ALERT_ROWS_MAX;
+use onceover_views::rows::alert_codes::{AlertCodes, severity, severity_index};
+use onceover_views::rows::key_warnings::{POSTPONEMENTS_MAX, adds_were};
+use onceover_views::text::words::{code, plural};
 use std::collections::BTreeMap;
 
 /// The keys of one queue that have the same alert.

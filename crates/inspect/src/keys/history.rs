@@ -8,12 +8,12 @@ use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Job as EngineJob;
 use onceover_engine::model::key::{DedupWindow, FreedBy, ObservedRelease};
-use onceover_explain::api::request::KeyHistoryQuery;
-use onceover_explain::api::view::ApiError;
-use onceover_explain::query::job_errors::finish_time;
-use onceover_explain::query::limits::LOG_SCAN_MAX;
-use onceover_explain::text::words::backend_state;
 use onceover_playground::history::{KeyRecord, RecordedAdd, RecordedPayload, select};
+use onceover_views::api::request::KeyHistoryQuery;
+use onceover_views::api::view::ApiError;
+use onceover_views::query::job_errors::finish_time;
+use onceover_views::query::limits::LOG_SCAN_MAX;
+use onceover_views::text::words::backend_state;
 use std::collections::HashMap;
 
 /// What is copied from the core, all between the same two turns.

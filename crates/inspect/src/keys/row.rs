@@ -8,13 +8,13 @@ use onceover_broker::CoreView;
 use onceover_engine::model::ids::ConnId;
 use onceover_engine::model::key::{FreedBy, FreedKey, KeyEntry, LastAdd};
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_explain::api::view::{KeyKind, KeyRow, LastDecision, ReleasedKey, Strategy};
-use onceover_explain::query::limits::PAGE_ROWS_MAX;
-use onceover_explain::rows::alert_codes::AlertCodes;
-use onceover_explain::rows::key::KeyFacts;
-use onceover_explain::rows::values::{Id, Queue};
-use onceover_explain::text::words;
-use onceover_explain::text::words::backend_state;
+use onceover_views::api::view::{KeyKind, KeyRow, LastDecision, ReleasedKey, Strategy};
+use onceover_views::query::limits::PAGE_ROWS_MAX;
+use onceover_views::rows::alert_codes::AlertCodes;
+use onceover_views::rows::key::KeyFacts;
+use onceover_views::rows::values::{Id, Queue};
+use onceover_views::text::words;
+use onceover_views::text::words::backend_state;
 
 /// A key that deduplicates more adds per minute than this counts as hot.
 const HOT_PER_MINUTE: i64 = 60;

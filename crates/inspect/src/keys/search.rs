@@ -14,12 +14,12 @@ use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::{EntryId, Generation};
 use onceover_engine::model::key::KeyEntry;
 use onceover_engine::time::Timestamp;
-use onceover_explain::api::request::{KeysChip, KeysQuery, KeysSort};
-use onceover_explain::api::view::{ApiError, KeyAlertCode, KeyCounts, KeysPage};
-use onceover_explain::query::limits::KEY_STEP_MAX;
-use onceover_explain::query::paging::{Rank, SortKey};
-use onceover_explain::rows::key::{EXPIRING, ParsedQuery, parse_query};
-use onceover_explain::text::content::undecided_note;
+use onceover_views::api::request::{KeysChip, KeysQuery, KeysSort};
+use onceover_views::api::view::{ApiError, KeyAlertCode, KeyCounts, KeysPage};
+use onceover_views::query::limits::KEY_STEP_MAX;
+use onceover_views::query::paging::{Rank, SortKey};
+use onceover_views::rows::key::{EXPIRING, ParsedQuery, parse_query};
+use onceover_views::text::content::undecided_note;
 use std::sync::Arc;
 
 pub async fn page(broker: &BrokerHandle, query: &KeysQuery, health: &HealthCache) -> Result<KeysPage, ApiError> {

@@ -4,9 +4,9 @@ use onceover_backend::Instant;
 use onceover_broker::{BrokerDown, BrokerHandle, BrokerStatus, CoreView};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::reply::Reply;
-use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::{ApiError, ApiErrorCode, RefusalCode};
-use onceover_explain::query::limits::SEARCH_TIME_MAX;
+use onceover_views::api::result::{Outcome, done, refused};
+use onceover_views::api::view::{ApiError, ApiErrorCode, RefusalCode};
+use onceover_views::query::limits::SEARCH_TIME_MAX;
 
 /// Converts the error for a query or command that got no response from the core.
 pub fn broker_error(broker: &BrokerHandle, error: &BrokerDown) -> ApiError {

@@ -4,8 +4,8 @@ use onceover_broker::CoreView;
 use onceover_broker::add_log::{AddEntry, LoggedAdd};
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job_spec::Payload;
-use onceover_explain::api::view::{Action, ActionStatus};
-use onceover_explain::text::words;
+use onceover_views::api::view::{Action, ActionStatus};
+use onceover_views::text::words;
 
 /// Returns an add's complete payload. If the log truncated it, reads it from the job that the add created, provided
 /// that job still exists and has not been edited.

@@ -14,11 +14,11 @@ use onceover_engine::model::job::{Delivery, Job, StoredState};
 use onceover_engine::model::key::{DedupWindow, KeyEntry};
 use onceover_engine::model::limits::{SWEEP_INTERVAL, WORKER_STALE_AFTER};
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_explain::api::view::{KeyAlert, KeyAlertCode};
-use onceover_explain::query::job_errors::finish_time;
-use onceover_explain::rows::alert_codes::{AlertCodes, severity, stuck_alert};
-use onceover_explain::rows::key_warnings::{READY_WAIT_MAX, WarningFacts};
-use onceover_explain::text::words::{duration, plural, short_id};
+use onceover_views::api::view::{KeyAlert, KeyAlertCode};
+use onceover_views::query::job_errors::finish_time;
+use onceover_views::rows::alert_codes::{AlertCodes, severity, stuck_alert};
+use onceover_views::rows::key_warnings::{READY_WAIT_MAX, WarningFacts};
+use onceover_views::text::words::{duration, plural, short_id};
 use std::cell::RefCell;
 use std::sync::Arc;
 

@@ -9,7 +9,7 @@ use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::KeyEntry;
 use onceover_engine::model::limits::PAGE_SCAN_MAX;
-use onceover_explain::text::words::{backend_state, code, count};
+use onceover_views::text::words::{backend_state, code, count};
 
 /// Describes a held key. Use one `cache` for all keys of a request.
 pub fn key(core: &CoreView<'_>, entry: &KeyEntry, cache: &mut BlockerCache) -> Key {

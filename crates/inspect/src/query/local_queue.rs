@@ -7,7 +7,7 @@ use onceover_broker::CoreView;
 use onceover_engine::api::view::QueueView;
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::model::job_state::JobState as EngineState;
-use onceover_explain::text::words::{backend_state_view, state_name};
+use onceover_views::text::words::{backend_state_view, state_name};
 
 /// Returns each listed queue with its facts. The counts have only the states that a diagnosis needs.
 pub fn all(core: &CoreView<'_>) -> impl Iterator<Item = (QueueView, Queue)> {

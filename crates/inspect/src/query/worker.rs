@@ -3,7 +3,7 @@
 use crate::query::key_alerts::KeyInspector;
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
-use onceover_explain::api::view::KeyWorker;
+use onceover_views::api::view::KeyWorker;
 
 /// Returns the worker of an active job. Its name comes from the registered worker, the connection's client or the lock
 /// owner, in that order of preference.

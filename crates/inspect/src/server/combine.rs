@@ -2,11 +2,11 @@
 
 use onceover_activity::{Ending, Outcome};
 use onceover_backend::QueueSystem;
-use onceover_explain::api::bulk::BulkSummary;
-use onceover_explain::api::request::{QueueAction, Request};
-use onceover_explain::api::view::{ActionResult, JobCounts, JobsPreview, KeysPreview, Why, WhySearch};
-use onceover_explain::query::limits::{SAMPLE_ROWS, SKIPPED_ROWS_MAX};
-use onceover_explain::text::plan::joined;
+use onceover_views::api::bulk::BulkSummary;
+use onceover_views::api::request::{QueueAction, Request};
+use onceover_views::api::view::{ActionResult, JobCounts, JobsPreview, KeysPreview, Why, WhySearch};
+use onceover_views::query::limits::{SAMPLE_ROWS, SKIPPED_ROWS_MAX};
+use onceover_views::text::plan::joined;
 
 /// Joins sentences, and leaves out repeated ones.
 pub fn join_notes(notes: impl IntoIterator<Item = Option<String>>) -> Option<String> {

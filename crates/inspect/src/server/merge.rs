@@ -2,13 +2,13 @@
 
 use super::combine::{add_job_counts, join_notes};
 use onceover_backend::QueueSystem;
-use onceover_explain::api::request::{JobsQuery, JobsSort, KeysQuery, QueueQuery, SchedulesQuery, SchedulesSort};
-use onceover_explain::api::result::bad_request;
-use onceover_explain::api::view::{
+use onceover_views::api::request::{JobsQuery, JobsSort, KeysQuery, QueueQuery, SchedulesQuery, SchedulesSort};
+use onceover_views::api::result::bad_request;
+use onceover_views::api::view::{
     ApiError, JobRow, JobState, JobsPage, KeyRow, KeysPage, Reply, ScheduleRow, SchedulesView,
 };
-use onceover_explain::rows::key::{parse_query, rank_row};
-use onceover_explain::text::words::backend_state_view;
+use onceover_views::rows::key::{parse_query, rank_row};
+use onceover_views::text::words::backend_state_view;
 use serde::{Deserialize, Serialize};
 use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;

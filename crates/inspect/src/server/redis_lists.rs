@@ -6,10 +6,10 @@ use onceover_backend::{
     Add, Backend, Content, Error, ErrorKind, Job, JobField, JobState, JobsQuery, Key, KeyKind, Omission, Pages,
     QueueIdentity, QueueName, QueueSystem, Result,
 };
+use onceover_backend_view::Connection;
 use onceover_broker::add_log::AddEntry;
-use onceover_explain::text::content::incomplete_note;
-use onceover_explain::text::decision::{advice, remote_sentence};
-use onceover_inspect_remote::Connection;
+use onceover_views::text::content::incomplete_note;
+use onceover_views::text::decision::{advice, remote_sentence};
 use serde_json::{Value, json};
 
 use std::sync::Arc;

@@ -6,12 +6,12 @@
 use super::LocalServer;
 use crate::query::core_access::{broker_error, read_core};
 use onceover_backend::{BoxFuture, Instant, QueueSystem, sleep};
+use onceover_backend_view::{LocalChanges, LocalReader};
 use onceover_broker::CoreView;
 use onceover_connect::ServerUrl;
-use onceover_explain::api::view::{ApiError, ApiErrorCode};
-use onceover_explain::query::limits::REMOTE_POLL_TIME_MAX;
-use onceover_inspect_remote::{LocalChanges, LocalReader};
 use onceover_redis_server::{DatabaseReport, Server};
+use onceover_views::api::view::{ApiError, ApiErrorCode};
+use onceover_views::query::limits::REMOTE_POLL_TIME_MAX;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::time::Duration;

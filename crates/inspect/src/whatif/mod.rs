@@ -15,12 +15,12 @@ use crate::query::core_access::broker_error;
 use analysis::{Analysis, proposed_fields};
 use onceover_broker::BrokerHandle;
 use onceover_broker::add_log::AddSource;
-use onceover_explain::api::request::WhatIfQuery;
-use onceover_explain::api::result::not_found;
-use onceover_explain::api::scenario::Scenario;
-use onceover_explain::api::view::{ApiError, WhatIfField, WhatIfQueue, WhatIfView};
-use onceover_explain::query::limits::PAGE_ROWS_MAX;
-use onceover_explain::text::rule::proposal;
+use onceover_views::api::request::WhatIfQuery;
+use onceover_views::api::result::not_found;
+use onceover_views::api::scenario::Scenario;
+use onceover_views::api::view::{ApiError, WhatIfField, WhatIfQueue, WhatIfView};
+use onceover_views::query::limits::PAGE_ROWS_MAX;
+use onceover_views::text::rule::proposal;
 use read::{LoggedAdd, Sample};
 use std::collections::BTreeMap;
 
@@ -103,7 +103,7 @@ fn programs(sample: &Sample) -> Vec<String> {
         _ => false,
     };
     for run in sample.adds.chunk_by(same_client).filter(|run| !run[0].has_explicit_key) {
-        let label = onceover_explain::rows::add::client_name(run[0].source.label());
+        let label = onceover_views::rows::add::client_name(run[0].source.label());
         let name = label.rsplit_once(" #").map_or(&*label, |(name, _)| name);
         *adds.entry(name.to_owned()).or_default() += run.len();
     }

@@ -3,9 +3,9 @@
 use crate::adds::lost::difference;
 use crate::whatif::analysis::{Analysis, Group};
 use crate::whatif::simulate::Prediction;
-use onceover_explain::api::view::{Chip, WhatIfAdd, WhatIfGroup, WhatIfValue};
-use onceover_explain::payload::line;
-use onceover_explain::text::words::visible;
+use onceover_views::api::view::{Chip, WhatIfAdd, WhatIfGroup, WhatIfValue};
+use onceover_views::payload::line;
+use onceover_views::text::words::visible;
 use onceover_wire::msgpack::{Raw, Value};
 use onceover_wire::{field_at, fingerprint};
 use std::cmp::Reverse;

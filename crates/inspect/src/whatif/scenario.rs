@@ -5,8 +5,8 @@
 
 use crate::whatif::analysis::{Analysis, Group};
 use onceover_engine::time::Millis;
-use onceover_explain::api::scenario::{LaneSpec, LaneStrategy, Scenario, ScriptAction, ScriptStep, WorkerSpec};
-use onceover_explain::text::words::{code, duration, exact_duration, plural};
+use onceover_views::api::scenario::{LaneSpec, LaneStrategy, Scenario, ScriptAction, ScriptStep, WorkerSpec};
+use onceover_views::text::words::{code, duration, exact_duration, plural};
 use std::cmp::Reverse;
 
 const ADDS_MAX: usize = 24;

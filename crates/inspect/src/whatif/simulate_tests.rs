@@ -60,7 +60,7 @@ impl Log {
 fn random_add(rng: &mut Rng) -> Add {
     let name = if rng.u64(..8) == 0 { "other" } else { "job" };
     let a = if rng.u64(..8) == 0 { String::new() } else { format!("\"a\": {},", rng.u64(..3)) };
-    let data = onceover_explain::payload::parse(&format!("{{{a} \"b\": {{\"c\": {}}}}}", rng.u64(..2)), None).unwrap();
+    let data = onceover_views::payload::parse(&format!("{{{a} \"b\": {{\"c\": {}}}}}", rng.u64(..2)), None).unwrap();
     Add { data: Some(data.into()), ..Add::new(JobSpec::new("q", name)) }
 }
 

@@ -3,7 +3,7 @@
 use crate::whatif::analysis::Analysis;
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::model::key::DedupWindow;
-use onceover_explain::text::words::{code, count, duration, exact_duration, join_list, plural};
+use onceover_views::text::words::{code, count, duration, exact_duration, join_list, plural};
 use onceover_wire::rule_key;
 
 /// States how many adds would have been deduplicated, or why none would. `spoiled_by` lists the compared fields that

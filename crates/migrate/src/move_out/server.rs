@@ -5,8 +5,8 @@ use crate::Error;
 use bytes::BytesMut;
 use onceover_backend::BoxFuture;
 use onceover_backend::Error as BackendError;
+use onceover_backend_bunqueue::{Address, Client, Identity, ServerKind};
 use onceover_broker::Progress;
-use onceover_client::{Address, Client, Identity, ServerKind};
 use onceover_connect::{ServerUrl, broker_address};
 use onceover_wire::json::write_json;
 use serde_json::{Value, json};
@@ -71,7 +71,7 @@ impl Server {
     fn exchange<'a>(
         &'a mut self,
         commands: &'a [BytesMut],
-    ) -> BoxFuture<'a, Result<Vec<onceover_client::Response>, Error>> {
+    ) -> BoxFuture<'a, Result<Vec<onceover_backend_bunqueue::Response>, Error>> {
         Box::pin(async move {
             let mut responses = vec![None; commands.len()];
             let mut first = 0;
@@ -120,7 +120,7 @@ impl Server {
 
     /// Sends lookups such as `GetJob` and returns `field` of each response, or `None` for an item that does not exist.
     pub(super) async fn look_up(&mut self, commands: Vec<Value>, field: &str) -> Result<Vec<Option<Value>>, Error> {
-        let found = |response: onceover_client::Response| match response {
+        let found = |response: onceover_backend_bunqueue::Response| match response {
             Ok(mut response) => Ok(Some(response[field].take())),
             Err(rejection) if rejection.is_not_found() => Ok(None),
             Err(rejection) => Err(refused(rejection.reason)),

@@ -1,11 +1,11 @@
 //! The name of each kind of alert, and the button of each finding.
 
 use onceover_broker::alert_store::LoggedAlert;
-use onceover_explain::api::view::{
+use onceover_views::api::view::{
     AlertCause, AlertEnd, AlertFix, AlertFixAction, AlertKind, KeyAlertCode, PastAlert, Severity,
 };
-use onceover_explain::rows::finding::{Code, Finding, NextStep, quoted};
-use onceover_explain::text::words::{plural, queue_name, visible};
+use onceover_views::rows::finding::{Code, Finding, NextStep, quoted};
+use onceover_views::text::words::{plural, queue_name, visible};
 
 pub trait AlertKindExt: Copy {
     /// Returns the name in the alert file.

@@ -3,7 +3,7 @@
 use crate::alerts::kinds::AlertKindExt;
 use crate::alerts::monitor::{Check, Problem};
 use onceover_broker::alert_store::{ALERTS_MAX, LoggedAlert};
-use onceover_explain::api::view::AlertKind;
+use onceover_views::api::view::AlertKind;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! The input of a periodic check, and the grouping of its findings into alerts. The rules are in `onceover_actions::patterns`.
 
 use onceover_backend::{JobState, Queue, WORKER_RESTART_MS};
-use onceover_explain::api::view::{AlertKind, Severity};
-use onceover_explain::rows::finding::Finding;
+use onceover_views::api::view::{AlertKind, Severity};
+use onceover_views::rows::finding::Finding;
 use std::collections::BTreeMap;
 
 pub const MINUTE: i64 = 60_000;

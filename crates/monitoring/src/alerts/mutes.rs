@@ -5,8 +5,8 @@ use crate::alerts::monitor::Problem;
 use crate::alerts::notifications::AlertCauseExt;
 use onceover_broker::alert_store::{Mute, MuteScope};
 use onceover_engine::time::Millis;
-use onceover_explain::api::view::{AlertCause, AlertKind, ApiError, ApiErrorCode};
-use onceover_explain::text::words::{code, count, exact_duration};
+use onceover_views::api::view::{AlertCause, AlertKind, ApiError, ApiErrorCode};
+use onceover_views::text::words::{code, count, exact_duration};
 use std::collections::{BTreeMap, BTreeSet};
 
 const MUTED_QUEUES_MAX: usize = 1_000;

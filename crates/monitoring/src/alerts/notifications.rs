@@ -3,9 +3,9 @@
 use crate::alerts::kinds::AlertKindExt;
 use crate::alerts::log::OpenAlert;
 use crate::alerts::monitor::MINUTE;
-use onceover_explain::api::view::{AlertCause, AlertKind, AlertedQueue};
-use onceover_explain::rows::finding::Finding;
-use onceover_explain::text::words::{code, plural, queue_name};
+use onceover_views::api::view::{AlertCause, AlertKind, AlertedQueue};
+use onceover_views::rows::finding::Finding;
+use onceover_views::text::words::{code, plural, queue_name};
 use std::collections::BTreeMap;
 
 /// An alert that recurs within this period is not announced again.

@@ -9,13 +9,13 @@ use crate::alerts::notifications::{AlertCauseExt, AlertsByCause, Notifications};
 use crate::alerts::sampler::Sampler;
 use crate::history::charts::{add_samples, period};
 use onceover_broker::alert_store::{AlertFile, AlertFileError, LoggedAlert, Mute, MuteScope, Samples};
-use onceover_explain::api::request::HistoryQuery;
-use onceover_explain::api::result::{Outcome, done, refused};
-use onceover_explain::api::view::{
+use onceover_views::api::request::HistoryQuery;
+use onceover_views::api::result::{Outcome, done, refused};
+use onceover_views::api::view::{
     ActionResult, ActiveAlert, Alert, AlertCause, AlertSummary, AlertedQueue, AlertsView, HistoryView, MutedCause,
     MutedQueue, RefusalCode,
 };
-use onceover_explain::rows::finding::Finding;
+use onceover_views::rows::finding::Finding;
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;

@@ -6,9 +6,9 @@ use crate::history::charts::build_view;
 use onceover_broker::alert_store::AlertFile;
 use onceover_engine::model::history::{Period, Series};
 use onceover_engine::time::Timestamp;
-use onceover_explain::api::request::{HistoryPeriod, HistoryQuery};
-use onceover_explain::api::view::{AlertCause, AlertEnd, AlertKind, HistoryView};
-use onceover_explain::rows::finding::{Code, Finding, Span};
+use onceover_views::api::request::{HistoryPeriod, HistoryQuery};
+use onceover_views::api::view::{AlertCause, AlertEnd, AlertKind, HistoryView};
+use onceover_views::rows::finding::{Code, Finding, Span};
 use std::ops::Range;
 use std::path::PathBuf;
 

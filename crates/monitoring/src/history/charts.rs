@@ -3,8 +3,8 @@
 use onceover_broker::alert_store::Samples;
 use onceover_engine::model::history::{ALL_QUEUES, Period, Series, Tally};
 use onceover_engine::time::Timestamp;
-use onceover_explain::api::request::{HistoryPeriod, HistoryQuery};
-use onceover_explain::api::view::{HistoryPoint, HistoryView};
+use onceover_views::api::request::{HistoryPeriod, HistoryQuery};
+use onceover_views::api::view::{HistoryPoint, HistoryView};
 
 pub fn period(requested: HistoryPeriod) -> Period {
     match requested {

@@ -5,9 +5,9 @@
 use onceover_backend::KeyKind;
 use onceover_engine::model::histogram::Histogram;
 use onceover_engine::time::Millis;
-use onceover_explain::api::request::HotspotsQuery;
-use onceover_explain::api::view::{DuplicatedKey, ErrorGroup, HotspotsView, SlowName};
-use onceover_explain::text::words::plural;
+use onceover_views::api::request::HotspotsQuery;
+use onceover_views::api::view::{DuplicatedKey, ErrorGroup, HotspotsView, SlowName};
+use onceover_views::text::words::plural;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 

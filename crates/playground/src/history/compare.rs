@@ -13,9 +13,9 @@ use crate::simulation;
 use crate::timeline::event_times;
 use onceover_backend::System;
 use onceover_backend::trace::Feature;
-use onceover_explain::api::scenario::{LaneSpec, LaneStrategy, RuleSet, Scenario, WorkerSpec};
-use onceover_explain::api::view::{ApiError, Chip, KeyHistory, LaneEnding, LaneView, Trial};
-use onceover_explain::text::words::{code, plural, queue_name};
+use onceover_views::api::scenario::{LaneSpec, LaneStrategy, RuleSet, Scenario, WorkerSpec};
+use onceover_views::api::view::{ApiError, Chip, KeyHistory, LaneEnding, LaneView, Trial};
+use onceover_views::text::words::{code, plural, queue_name};
 
 const QUEUE_CHARS_MAX: usize = 100;
 /// The delay of a debounce, if the real adds had no delay.

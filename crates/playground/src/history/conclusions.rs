@@ -6,9 +6,9 @@ use crate::payloads::Payloads;
 use crate::timeline::retries;
 use onceover_backend::join_list;
 use onceover_engine::time::Millis;
-use onceover_explain::api::scenario::Scenario;
-use onceover_explain::api::view::{Chip, KeyHistory, LaneView};
-use onceover_explain::text::words::{duration, plural};
+use onceover_views::api::scenario::Scenario;
+use onceover_views::api::view::{Chip, KeyHistory, LaneView};
+use onceover_views::text::words::{duration, plural};
 
 /// Returns whether the lane ends by processing the last add. Identical payloads need a run that starts after that add.
 pub fn processes_last_add(lane: &LaneView, history: &KeyHistory) -> bool {

@@ -6,11 +6,11 @@ use onceover_backend::Decision;
 use onceover_backend::record::RunOutcome;
 use onceover_backend::trace::{JobEvent, JobEventKind};
 use onceover_engine::model::ids::JobId;
-use onceover_explain::api::view::{
+use onceover_views::api::view::{
     Chip, JobState, KeyHistory, LaneEnding, LaneJob, LaneKey, StoryEvent, StoryEventKind as Kind,
 };
-use onceover_explain::text::record::first_line;
-use onceover_explain::text::words::{capitalize, plural, short_id};
+use onceover_views::text::record::first_line;
+use onceover_views::text::words::{capitalize, plural, short_id};
 
 /// An event, with what sorts and groups it.
 pub struct Entry {

@@ -3,8 +3,8 @@
 use super::events::{Entry, is_discarded};
 use super::record::KeyRecord;
 use onceover_engine::time::Millis;
-use onceover_explain::api::view::{Chip, JobState, KeyHistory, LaneEnding, StoryEvent, StoryEventKind as Kind};
-use onceover_explain::text::words::{capitalize, count, duration, plural};
+use onceover_views::api::view::{Chip, JobState, KeyHistory, LaneEnding, StoryEvent, StoryEventKind as Kind};
+use onceover_views::text::words::{capitalize, count, duration, plural};
 use std::collections::HashSet;
 
 /// Merges consecutive adds with the same decision, and consecutive runs of one job. The `selected` add stays on its own.

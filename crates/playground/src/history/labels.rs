@@ -1,7 +1,7 @@
 //! Numbers and labels the payloads of a history.
 
 use super::record::{KeyRecord, RecordedPayload};
-use onceover_explain::text::words::{capitalize, visible};
+use onceover_views::text::words::{capitalize, visible};
 use serde_json::Value;
 use std::collections::{HashMap, HashSet};
 

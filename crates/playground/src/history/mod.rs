@@ -18,8 +18,8 @@ use crate::payloads::Payloads;
 use crate::timeline::{event_times, retries};
 use labels::{Label, Versions};
 use onceover_backend::join_list;
-use onceover_explain::api::view::{Chip, HistoryAdd, JobState, KeyHistory, LaneAdd, LaneEnding, LaneJob};
-use onceover_explain::text::words::{count, plural};
+use onceover_views::api::view::{Chip, HistoryAdd, JobState, KeyHistory, LaneAdd, LaneEnding, LaneJob};
+use onceover_views::text::words::{count, plural};
 use spans::JobHistory;
 use std::collections::BTreeSet;
 

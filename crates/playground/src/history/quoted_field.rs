@@ -3,7 +3,7 @@
 use super::labels::collect_pointers;
 use super::record::{KeyRecord, RecordedAdd};
 use onceover_backend::incidental::is_incidental;
-use onceover_explain::text::words::{code, keep_ends};
+use onceover_views::text::words::{code, keep_ends};
 use serde_json::Value;
 use std::collections::HashSet;
 

@@ -4,8 +4,8 @@ use super::record::{KeyRecord, RecordedJob};
 use crate::limits::{RECORDED_MS_MAX, WORK_MS_MIN};
 use onceover_backend::trace::JobEventKind;
 use onceover_backend::{JobState as State, System};
-use onceover_explain::api::scenario::{JobStep, Recording, ScriptAction, ScriptStep};
-use onceover_explain::api::view::{JobState, KeyHistory, LaneJob, LaneSpan};
+use onceover_views::api::scenario::{JobStep, Recording, ScriptAction, ScriptStep};
+use onceover_views::api::view::{JobState, KeyHistory, LaneJob, LaneSpan};
 use std::cmp::Ordering::{self, Equal, Greater, Less};
 
 /// The run time if no real attempt has finished.

@@ -3,8 +3,8 @@
 use super::record::{KeyRecord, RecordedJob};
 use onceover_backend::trace::{AddOptions, Expiry, JobEventKind};
 use onceover_backend::{JobState as State, System};
-use onceover_explain::api::view::{Chip, JobState, LaneEnd, LaneEnding, LaneJob, LaneKey, LaneSpan};
-use onceover_explain::text::words::queue_name;
+use onceover_views::api::view::{Chip, JobState, LaneEnd, LaneEnding, LaneJob, LaneKey, LaneSpan};
+use onceover_views::text::words::queue_name;
 
 /// A real job in the history that starts at `start`.
 pub struct JobHistory<'a> {

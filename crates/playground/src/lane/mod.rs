@@ -20,9 +20,9 @@ use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::DedupWindow;
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_explain::api::scenario::{JobStep, LaneSpec, LaneStrategy, Recording, Scenario, WorkerAction, WorkerSpec};
-use onceover_explain::api::view::{LaneView, PlayLine};
-use onceover_explain::text::words;
+use onceover_views::api::scenario::{JobStep, LaneSpec, LaneStrategy, Recording, Scenario, WorkerAction, WorkerSpec};
+use onceover_views::api::view::{LaneView, PlayLine};
+use onceover_views::text::words;
 use std::sync::Arc;
 
 /// Upper limit on the heartbeat interval, which is otherwise half the lock duration.

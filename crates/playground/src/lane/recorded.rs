@@ -11,7 +11,7 @@ use onceover_engine::api::worker_command::{Claim, Fail};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::key::TtlWindow;
 use onceover_engine::time::{Millis, Timestamp};
-use onceover_explain::api::scenario::{JobStep, RuleSet, ScriptAction, ScriptStep};
+use onceover_views::api::scenario::{JobStep, RuleSet, ScriptAction, ScriptStep};
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! In a word, each byte below `columns` stands for the row's value in that column. The reply is one string that holds a RESP2 array for
-//! each row. `crates/bullmq/src/transport/each.rs` is the client.
+//! each row. `crates/backend-bullmq/src/transport/each.rs` is the client.
 
 use super::{Args, Outcome};
 use crate::resp::{Encoder, Protocol};

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! `command` reads the range, and `prefix` turns an ID into the name of its hash. The reply has the length of the range, its last score,
-//! and the ID, score and timestamp of up to `count` jobs. `crates/bullmq/src/jobs/sorted_jobs.rs` is the client.
+//! and the ID, score and timestamp of up to `count` jobs. `crates/backend-bullmq/src/jobs/sorted_jobs.rs` is the client.
 
 use super::{Args, Outcome};
 use crate::state::State;

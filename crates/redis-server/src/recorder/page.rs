@@ -1,4 +1,4 @@
-//! Serves `ONCEOVER ADDS` from the broker's add log. `crates/bullmq/src/adds/add_log.rs` reads the fields.
+//! Serves `ONCEOVER ADDS` from the broker's add log. `crates/backend-bullmq/src/adds/add_log.rs` reads the fields.
 
 use onceover_backend::Content;
 use onceover_broker::BrokerHandle;

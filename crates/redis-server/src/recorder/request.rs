@@ -42,7 +42,7 @@ impl<'a> Request<'a> {
             .filter(|request| has_counter(keys, request.prefix))
     }
 
-    /// Recognizes the scripts in `crates/bullmq` that send an add or a replay. Their first key is the counter, or for Bull the prefix.
+    /// Recognizes the scripts in `crates/backend-bullmq` that send an add or a replay. Their first key is the counter, or for Bull the prefix.
     fn of_onceover(keys: &[&'a [u8]], args: &[&'a [u8]]) -> Option<Request<'a>> {
         let &[custom_id, name, data, options, timestamp, _, _, b"LPUSH" | b"RPUSH", key, _, ..] = args else {
             return None;

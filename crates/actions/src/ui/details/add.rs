@@ -5,11 +5,11 @@ use crate::ui::details::job_values::text;
 use onceover_backend::status::Cause;
 use onceover_backend::{Add, Backend, BoxFuture, Capability, Decision, ErrorKind, JobState, Key, KeyKind, StuckReason};
 use onceover_engine::model::key::DecisionCode;
-use onceover_explain::api::view::{Action, ActionStatus, AddDetail, AddRow, ApiError, Fact, KeySnapshot, Named, Text};
-use onceover_explain::rows::add::work_view;
-use onceover_explain::text::decision::{Deferral, KeyChange, Since, advice, advised_trial};
-use onceover_explain::text::key::stuck_cause;
-use onceover_explain::text::words::decision_code;
+use onceover_views::api::view::{Action, ActionStatus, AddDetail, AddRow, ApiError, Fact, KeySnapshot, Named, Text};
+use onceover_views::rows::add::work_view;
+use onceover_views::text::decision::{Deferral, KeyChange, Since, advice, advised_trial};
+use onceover_views::text::key::stuck_cause;
+use onceover_views::text::words::decision_code;
 
 /// What a source knows about an add.
 pub struct OpenedAdd {

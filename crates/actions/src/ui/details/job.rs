@@ -8,10 +8,10 @@ use crate::ui::details::{DetailSource, with_others};
 use onceover_backend::{
     self as backend, Backend, BoxFuture, Capability, JobAction, JobChange, JobState, Queue, System,
 };
-use onceover_explain::api::view::{Action, ActionStatus, ApiError, BlockingJob, JobDetail, JobRow, TimeEntry};
-use onceover_explain::rows::lifecycle::edit_spans;
-use onceover_explain::text::blocker::{self, FailedJob};
-use onceover_explain::text::queue::job_note;
+use onceover_views::api::view::{Action, ActionStatus, ApiError, BlockingJob, JobDetail, JobRow, TimeEntry};
+use onceover_views::rows::lifecycle::edit_spans;
+use onceover_views::text::blocker::{self, FailedJob};
+use onceover_views::text::queue::job_note;
 
 /// What a source knows about a job.
 pub struct OpenedJob {

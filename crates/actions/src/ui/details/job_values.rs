@@ -3,14 +3,14 @@
 use onceover_backend::job_options::long_name;
 use onceover_backend::record::RecordedJob;
 use onceover_backend::{Content, JobDetail, JobField};
-use onceover_explain::api::request::JobPart;
-use onceover_explain::api::view::{JobError, LogLine, Named, NotLoaded, Text};
-use onceover_explain::payload;
-use onceover_explain::query::limits::TEXT_BYTES_MAX;
-use onceover_explain::rows::job::progress_label;
-use onceover_explain::rows::values::payload_text;
-use onceover_explain::text::content::text_or_size;
-use onceover_explain::text::words::count;
+use onceover_views::api::request::JobPart;
+use onceover_views::api::view::{JobError, LogLine, Named, NotLoaded, Text};
+use onceover_views::payload;
+use onceover_views::query::limits::TEXT_BYTES_MAX;
+use onceover_views::rows::job::progress_label;
+use onceover_views::rows::values::payload_text;
+use onceover_views::text::content::text_or_size;
+use onceover_views::text::words::count;
 use serde_json::{Value, json};
 
 /// The fields that a job's record includes.

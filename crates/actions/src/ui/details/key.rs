@@ -4,15 +4,15 @@ use crate::keys::{DeferredAdd, can_restore, removal_refusal, second_block};
 use crate::ui::details::{DetailSource, with_others};
 use crate::ui::key_preview::seen_ttl;
 use onceover_backend::{Add, Backend, BoxFuture, Capability, ErrorKind, JobState, Key, KeyKind, Queue, QueueStatus};
-use onceover_explain::api::view::{
+use onceover_views::api::view::{
     self, Action, ActionStatus, AddRow, ApiError, Diagnosis, FixAction, KeyAlert, KeyAlertCode, KeyDetail, KeyRow,
     KeyWorker, ReleasePreview, Severity,
 };
-use onceover_explain::changes::keys::{JOB_ID_NOT_RELEASABLE, key_not_found};
-use onceover_explain::text::diagnosis::{Context, add_doubts, advise_on_payloads, diagnose, needs_fix, shorten};
-use onceover_explain::text::key::{holder, release_by_label};
-use onceover_explain::text::queue_health::{explain, label, owner_obstacle};
-use onceover_explain::text::words::capitalize;
+use onceover_views::changes::keys::{JOB_ID_NOT_RELEASABLE, key_not_found};
+use onceover_views::text::diagnosis::{Context, add_doubts, advise_on_payloads, diagnose, needs_fix, shorten};
+use onceover_views::text::key::{holder, release_by_label};
+use onceover_views::text::queue_health::{explain, label, owner_obstacle};
+use onceover_views::text::words::capitalize;
 
 /// What a source knows about a key or job ID.
 pub struct OpenedKey {

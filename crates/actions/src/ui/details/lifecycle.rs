@@ -3,9 +3,9 @@
 use crate::ui::details::job_values::parsed;
 use onceover_backend::record::{Run, RunOutcome};
 use onceover_backend::{Content, JobDetail as BackendJob, JobState};
-use onceover_explain::api::view::{JobState as ViewState, LifeSpan};
-use onceover_explain::rows::lifecycle::{Present, run_spans, span, split_at_due, unrecorded_span, wait_span};
-use onceover_explain::text::content::text_or_size;
+use onceover_views::api::view::{JobState as ViewState, LifeSpan};
+use onceover_views::rows::lifecycle::{Present, run_spans, span, split_at_due, unrecorded_span, wait_span};
+use onceover_views::text::content::text_or_size;
 
 /// What kept a new job from starting, besides a lack of workers.
 #[derive(Clone, Copy)]

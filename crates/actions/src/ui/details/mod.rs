@@ -10,7 +10,7 @@ pub mod why;
 use crate::ui::RowSource;
 use crate::why::server::Known;
 use onceover_backend::{Add, Key, QueueName, async_trait};
-use onceover_explain::api::view::{ActionStatus, ApiError};
+use onceover_views::api::view::{ActionStatus, ApiError};
 
 /// Finds the item that the UI names. All related items are read through the source's backend.
 #[async_trait]

@@ -3,8 +3,8 @@
 use crate::ui::details::DetailSource;
 use crate::why::{EMPTY_TEXT, Facts, search_result, server};
 use onceover_backend::{BoxFuture, QueueName};
-use onceover_explain::api::result::bad_request;
-use onceover_explain::api::view::{ApiError, WhySearch};
+use onceover_views::api::result::bad_request;
+use onceover_views::api::view::{ApiError, WhySearch};
 
 /// Answers for the queues with one name, or for those in which the text is in use. The answers name queues by their IDs.
 pub fn search(

@@ -9,7 +9,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use onceover_broker::testing::{BusyQueue, Obstacle, Workload};
 use onceover_engine::time::Millis;
-use onceover_explain::text::{exact_duration, plural};
+use onceover_views::text::{exact_duration, plural};
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
