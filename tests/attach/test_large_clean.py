@@ -11,7 +11,7 @@ def test_each_plan_is_confirmed(redis):
     """the oldest 100,000 jobs are previewed and removed before any others are read"""
     redis("HSET", "bull:q:meta", "version", "bullmq:5.81.6", "opts.maxLenEvents", 10_000)
     redis("EVAL", FILL, 0, 100_500)
-    prompt = Prompt("clean", redis.url, "q", "--json")
+    prompt = Prompt("clean", redis.url, "bull:q", "--json")
     contains(prompt.preview, "Up to 100,000 completed jobs", "The next step")
     prompt.send_yes()
     contains(prompt.read_until("[y/N]"), "Up to 500 completed jobs")

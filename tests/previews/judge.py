@@ -151,8 +151,10 @@ class Trial:
 
     def _ancestors(self):
         links = self.world.links | self.world.adoptions
+        # An add can take the ID of a job, and with it the job's place in a flow.
+        changed = self.changed | (self.world.before.keys() - self.after.keys())
         found = set()
-        while more := {parent for child, parent in links if child in found | self.changed} - found:
+        while more := {parent for child, parent in links if child in found | changed} - found:
             found |= more
         return found
 
@@ -179,12 +181,19 @@ class Trial:
             return label not in self.world.before and self._is_explained(spawner)
         if self.action.kind == "promote" and label in self.changed and self._says("unfinished children"):
             return True
+        if label == NEXT and any(self._may_be_trimmed(world.blocker) for world in (self.world, self.control)):
+            return True
+        if self._waits_for_next_add(label):
+            return self._is_explained(NEXT)
         if self.action.kind == "promote":
             return label in {NEXT, *self.changed} and "`replace` are discarded" in self.action.preview
+        is_key_in_queue = self.next_add.key and self.next_add.queue == self.world.queue(self.action.chosen)
+        if label == NEXT and is_key_in_queue and self._says("queue's keys will be deleted"):
+            return True
         if label == NEXT and self._says("or outlast it"):
             return True
         if label == NEXT:
-            return any(self._explains_next_add(blocker) for blocker in {self.world.blocker, self.control.blocker} - {None})
+            return any(self._is_explained(blocker) for blocker in {self.world.blocker, self.control.blocker} - {None})
         if label in self._ancestors():
             return self._says("parent|depends on (it|this job)")
         # A payload without a job is a deferred add. Like the next add, it creates a job if its key has become free.
@@ -194,14 +203,24 @@ class Trial:
         is_unblocked = self.fates[label][0] and any(add.key == self.world.adds[other].key for other in self._purpose() & set(self.world.adds))
         return is_unblocked or self._says("deferred add")
 
-    def _explains_next_add(self, blocker):
-        # Any job that completes applies its `removeOnComplete` count to the whole queue.
-        is_trimmed = self.next_add.id and self.world.outcomes.get(blocker) == "completed" and any(add.retention == 1 and add.retention is not True
-                                                                                                for add in self.world.adds.values())
-        return is_trimmed or self._is_explained(blocker)
+    def _may_be_trimmed(self, blocker):
+        """Any job that completes applies its `removeOnComplete` count to the whole queue."""
+        has_count = any(add.retention == 1 and add.retention is not True for add in self.world.adds.values())
+        return has_count and self.next_add.id and self.world.outcomes.get(blocker) == "completed"
+
+    def _waits_for_next_add(self, parent):
+        """Returns whether the next add took the ID of this parent's failed child, but only without the action."""
+        control = self.control
+        if NEXT in self.world.ids or NEXT not in control.ids or not self.next_add.id or parent == self.world.blocker:
+            return False
+        children = [child for child, other in control.links if other == parent and control.before.get(child) == "failed"]
+        return any(control.ids[child] == control.ids[NEXT] for child in children)
 
     def _unnamed_repeats(self):
         """Finds two jobs with one key that were unfinished at the same time because of the action, and both ran."""
+        if self.action.decision == "replaced" or self.action.kind == "requeue":
+            # The replaced or active job would have run beside the same jobs.
+            return
         started = {label for label in self._purpose() if self.fates[label][0] > self.control_fates[label][0]}
         unfinished = {label for label, state in self.world.before.items() if state in UNFINISHED and self.fates[label][0]}
         for first, second in itertools.product(started, started | unfinished):

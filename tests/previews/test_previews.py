@@ -46,6 +46,7 @@ RARE = {
     "dependency is not a child": (["onceover"], [Add("p", key="k", children=(Add("a", PARTS), Add("b", PARTS))), Step("complete", PARTS)],
                                   "clean", "1 completed job will be removed"),
     "failed job has a parent": (["onceover-ui"], [flow("p"), Step("take", PARTS)], "fail", "depends on this job"),
+    "add takes a child's ID": (BROKERS, [Add("p", children=(Add("a", PARTS, id="part1"),)), Step("fail", PARTS)], "add", "can unblock it"),
     "debounced job": (["bullmq5", "bullmq6"], [Add("a", key="k", strategy=("replace",), is_delayed=True)], "promote", "`replace` are discarded"),
 }
 

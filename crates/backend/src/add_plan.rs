@@ -19,7 +19,9 @@ pub enum Loss {
     #[strum(to_string = "The add overwrites a deferred add, whose payload has not run.")]
     DeferredAdd(Option<String>),
     /// The new job takes the ID of this finished job.
-    #[strum(to_string = "A new job reuses the ID `{0}`, which deletes the {1} job with that ID.")]
+    #[strum(
+        to_string = "A new job reuses the ID `{0}`, which deletes the {1} job with that ID. If a parent waits for that ID, the new job can unblock it."
+    )]
     FinishedJob(String, JobState),
     /// BullMQ makes the key permanent if `keepLastIfActive` meets `ttl` and `extend`.
     #[strum(
