@@ -2,7 +2,7 @@
 
 use super::judge::Facts;
 use super::naming;
-use onceover_backend::{Backend, Blocker, JobState, JobsQuery, Queue, Result};
+use onceover_backend::{Backend, Blocker, JobState, JobsQuery, Queue, Result, StuckReason};
 use onceover_views::rows::finding::{Code, Finding, NextStep, Span};
 use onceover_views::text::queue_health::elapsed;
 use onceover_views::text::words::{code, plural};
@@ -60,7 +60,8 @@ pub fn judge(facts: &Facts<'_>) -> Option<Finding> {
     let parents = facts.found.parents.as_ref()?;
     let since = parents.added.began_at.max(facts.found.history.unrecorded_until)?;
     let count = facts.queue.count(JobState::WaitingChildren);
-    if count == 0 || !facts.is_too_long(since) {
+    let is_reported = facts.keys.iter().any(|key| matches!(key.stuck(), Some(StuckReason::Blocked(_))));
+    if count == 0 || is_reported || !facts.is_too_long(since) {
         return None;
     }
     let problem = format!(
