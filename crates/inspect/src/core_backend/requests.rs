@@ -118,7 +118,11 @@ pub async fn send(broker: &BrokerHandle, request: &AddRequest) -> Result<AddResu
 fn result(seq: u64, record: &AddRecord) -> Result<AddResult> {
     let decision = match record.decision.code {
         code if code.outcome() == Outcome::Rejected => {
-            return Err(Error::new(ErrorKind::InvalidInput, sentence(record)));
+            let mut message = sentence(record);
+            if let Some(error) = record.decision.rejection.as_ref().filter(|error| !message.contains(*error)) {
+                message += &format!(" A client would receive: {error}");
+            }
+            return Err(Error::new(ErrorKind::InvalidInput, message));
         }
         code if code.outcome() == Outcome::Created && code != DecisionCode::Replaced => Decision::Created,
         code => Decision::parse(code.as_str()),
