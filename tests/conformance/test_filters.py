@@ -21,7 +21,7 @@ TERMS = {
     "jobs": "queue:mail state:failed id:a job:b name:welcome key:user:42 error:*smtp* attempts:>0 priority:>0 age:<1h "
             "reason:max_attempts_exceeded failed:<1h added:>HOUR_AGO finished:>HOUR_AGO ended:<HOUR_AGO",
     "adds": "queue:mail key:user:42 id:a job:b name:welcome decision:deduplicated decision:replaced client:HTTP size:>20 "
-            "latency:<SLOWEST took:<SLOWEST age:<1h replay:>0 run:>0 time:>HOUR_AGO added:<HOUR_AGO late:true",
+            "latency:<SLOWEST took:<SLOWEST age:<1h replay:>0 run:>0 time:>HOUR_AGO added:<HOUR_AGO late:true status:pending",
 }
 UNAVAILABLE = {
     "keys": {"alert:paused"},

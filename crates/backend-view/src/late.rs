@@ -25,15 +25,9 @@ impl Connection {
 
     /// Updates every cached add, for a change that depends on their statuses.
     pub(crate) async fn recheck_all(&self) -> Result<()> {
-        let oldest: BTreeMap<QueueName, i64> = self
-            .cache()
-            .log
-            .before(u64::MAX)
-            .filter(|(_, add)| may_change(add))
-            .map(|(_, add)| (add.queue.clone(), add.at))
-            .collect();
-        for (queue, since) in oldest {
-            self.reread_adds(&queue, since, usize::MAX).await?;
+        let oldest = self.cache().log.oldest().map(|add| add.at);
+        if let Some(since) = oldest {
+            self.reread_adds(None, since, usize::MAX).await?;
         }
         Ok(())
     }
@@ -43,15 +37,27 @@ impl Connection {
         if self.backend.capabilities().reason(Capability::PastAdds).is_some() {
             return;
         }
-        for (queue, since) in self.take_due_queues(seq) {
-            if self.reread_adds(&queue, since, PAGES_MAX).await.is_err() {
+        // A broker has one log for all its queues.
+        if seq.is_none() && has_add_log(&self.backend) {
+            let due = self.take_due_queues(None, usize::MAX);
+            if let Some(since) = due.iter().map(|(_, since)| *since).min()
+                && self.reread_adds(None, since, QUEUES_MAX * PAGES_MAX).await.is_err()
+            {
+                for (queue, _) in &due {
+                    self.cache().log.doubt_late(queue, None);
+                }
+            }
+            return;
+        }
+        for (queue, since) in self.take_due_queues(seq, QUEUES_MAX) {
+            if self.reread_adds(Some(&queue), since, PAGES_MAX).await.is_err() {
                 self.cache().log.doubt_late(&queue, None);
             }
         }
     }
 
     /// Returns the queues to reread, each with the time of its oldest add that may have changed.
-    fn take_due_queues(&self, seq: Option<u64>) -> Vec<(QueueName, i64)> {
+    fn take_due_queues(&self, seq: Option<u64>, max: usize) -> Vec<(QueueName, i64)> {
         let mut cache = self.cache();
         let (now, log) = (cache.now(), &mut cache.log);
         log.rechecked_at.retain(|_, at| (0..RECHECK_INTERVAL_MS).contains(&(now - *at)));
@@ -60,14 +66,14 @@ impl Connection {
             .take_while(|(found, _)| seq.is_none_or(|seq| seq == *found));
         let mut oldest = BTreeMap::new();
         oldest.extend(adds.filter(|(_, add)| may_change(add)).map(|(_, add)| (&add.queue, add.at)));
-        let due = oldest.into_iter().filter(|(queue, _)| !log.rechecked_at.contains_key(*queue)).take(QUEUES_MAX);
+        let due = oldest.into_iter().filter(|(queue, _)| !log.rechecked_at.contains_key(*queue)).take(max);
         let due: Vec<_> = due.map(|(queue, at)| (queue.clone(), at)).collect();
         log.rechecked_at.extend(due.iter().map(|(queue, _)| (queue.clone(), now)));
         due
     }
 
-    async fn reread_adds(&self, queue: &QueueName, since: i64, pages_max: usize) -> Result<()> {
-        let mut pages = self.backend.adds(Some(&queue.to_string()), AddsMode::Past);
+    async fn reread_adds(&self, queue: Option<&QueueName>, since: i64, pages_max: usize) -> Result<()> {
+        let mut pages = self.backend.adds(queue.map(ToString::to_string).as_deref(), AddsMode::Past);
         for _ in 0..pages_max {
             let Some(page) = pages.next().await? else { break };
             let log = &mut self.cache().log;
