@@ -87,7 +87,8 @@ def assert_ui_agrees(ask, wait, expected):
 
     def alerts():
         # The cases fill their queues with equal jobs, and the doubtful IDs are compared below.
-        return {(name(alert["queue"]), alert["kind"]) for alert in ask("alerts")["active"] if alert["kind"] not in ("queued_copies", "unverified_job_id")}
+        return {(name(alert["queue"]), alert["kind"]) for alert in ask("alerts")["active"]
+                if alert["kind"] not in ("queued_copies", "unverified_job_id")}
 
     raised = {(queue, case.alert) for queue, case in expected.items() if case.alert}
     wait(f"{raised} are raised", lambda: alerts() >= raised)
@@ -221,4 +222,4 @@ def test_local_broker(stack, tmp_path):
     expected = create_on_broker(stack.enter_context(broker.connect()))
     # The local broker lists its job IDs in a tab of their own.
     same([(row["key"], row["stuck"]) for row in broker.rpc({"type": "keys", "chip": "jobIds", "limit": 10})["rows"]], [("parent", True)])
-    assert_local_ui_agrees(broker, clock, expected | {"blockedId": expected["blockedId"]._replace(key=PASSES)})
+    assert_local_ui_agrees(broker, clock, expected)

@@ -143,7 +143,8 @@ impl Guarded {
         if let Some(Err(error)) = capability.map(|capability| self.capabilities().require(capability)) {
             return Box::new(Failing(error));
         }
-        let (time_limit, timeout_error) = (self.time_limit, self.timed_out());
+        let time_limit = (!self.is_in_process).then_some(self.time_limit);
+        let timeout_error = self.timed_out();
         let identity = Arc::clone(&self.identity);
         Box::new(GuardedPages { pages: open(), identity, limit_row, time_limit, timeout_error, was_interrupted: false })
     }
@@ -325,7 +326,7 @@ struct GuardedPages<T> {
     pages: Box<dyn Pages<T>>,
     identity: Arc<IdentityCheck>,
     limit_row: fn(&mut T),
-    time_limit: Duration,
+    time_limit: Option<Duration>,
     timeout_error: Error,
     /// A page timed out. The cursor may have moved past rows that it never returned.
     was_interrupted: bool,
@@ -334,7 +335,11 @@ struct GuardedPages<T> {
 #[async_trait]
 impl<T> Pages<T> for GuardedPages<T> {
     async fn next(&mut self) -> Result<Option<Page<T>>> {
-        let Ok(page) = timeout(self.time_limit, self.pages.next()).await else {
+        let result = match self.time_limit {
+            Some(limit) => timeout(limit, self.pages.next()).await,
+            None => Ok(self.pages.next().await),
+        };
+        let Ok(page) = result else {
             self.was_interrupted = true;
             return Err(self.timeout_error.clone());
         };
@@ -347,7 +352,9 @@ impl<T> Pages<T> for GuardedPages<T> {
 
     fn omissions(&self) -> Vec<Omission> {
         let mut omissions = self.pages.omissions();
-        omissions.extend(self.was_interrupted.then_some(Omission::TimeLimit(self.time_limit)));
+        if self.was_interrupted {
+            omissions.extend(self.time_limit.map(Omission::TimeLimit));
+        }
         omissions
     }
 }
