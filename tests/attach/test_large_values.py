@@ -129,7 +129,8 @@ def read_by_commands(url):
 def read_by_screens(screens):
     screens.read_all()
     same(screens.ask("overview")["place"]["trouble"], None)
-    same(len(screens.ask("keys", limit=100)["rows"]), 11)
+    same(len(screens.ask("keys", limit=100)["rows"]), 10)
+    same([row["key"] for row in screens.ask("keys", chip="jobIds", limit=100)["rows"]], ["broken"])
     same(screens.ask("schedules", limit=100)["all"], 3)
     screens.ask("key", queue="files", key="deferring")
     screens.ask("releasePreview", queue="files", key="file-0")
