@@ -18,13 +18,14 @@
 <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
 <ul aria-label="Preview" tabindex={rows.length > ROWS_WITHOUT_SCROLLING ? 0 : undefined}>
   {#each rows as one (rowKey(one))}<li style:grid-template-columns={columns}>{@render row(one)}</li>{/each}
+  {#if rows.length > 0 && total > rows.length}<li class="t3">and {count(total - rows.length)} more</li>{/if}
 </ul>
-{#if rows.length > 0 && total > rows.length}<p class="t3">and {count(total - rows.length)} more</p>{/if}
 
 <style>
   ul {
     margin-top: 8px;
-    max-height: 26vh;
+    /* Half a row shows that the list scrolls. */
+    max-height: 138px;
     overflow-y: auto;
     padding: 4px 8px;
     border: 1px solid var(--line);
@@ -35,8 +36,5 @@
     align-items: center;
     gap: 8px;
     padding: 2px 0;
-  }
-  p {
-    margin-top: 8px;
   }
 </style>

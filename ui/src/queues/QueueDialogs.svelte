@@ -44,7 +44,10 @@
 
 {#snippet note()}
   {#if planned?.note}<p class="warn after"><Sentence text={planned.note} /></p>{/if}
-  {#if planned}<DeletedJobs jobs={planned.sample} total={planned.possible} />{/if}
+  {#if planned?.sample.length}
+    <p class="after">Jobs to be deleted:</p>
+    <DeletedJobs jobs={planned.sample} total={planned.possible} />
+  {/if}
 {/snippet}
 
 {#snippet counts()}
