@@ -56,17 +56,16 @@
   import Adds from './screens/Adds.svelte';
   import Jobs from './screens/Jobs.svelte';
   import Keys from './screens/Keys.svelte';
-  import Queues from './screens/Queues.svelte';
 
   const VIEWS: Partial<Record<Screen, Component>> = {
     adds: Adds,
     keys: Keys,
     jobs: Jobs,
-    queues: Queues,
     connect: ConnectRoute,
   };
   const LAZY_VIEWS: Partial<Record<Screen, () => Promise<{ default: Component }>>> = {
     start: () => import('./screens/Start.svelte'),
+    queues: () => import('./screens/Queues.svelte'),
     schedules: () => import('./screens/Schedules.svelte'),
     clients: () => import('./screens/Clients.svelte'),
     history: () => import('./screens/History.svelte'),
