@@ -1,5 +1,6 @@
 """A replay sends the logged request however it was selected, and its preview has every refusal."""
 import json
+import shlex
 from urllib.error import HTTPError
 
 import pytest
@@ -77,6 +78,18 @@ def test_a_large_payload_comes_only_from_the_adds_own_job(place, is_bunqueue):
     assert place.ask("removeJob", id=job)["ok"]
     assert place.ask("sendAdd", **draft)["ok"]
     same(json.loads(place.ask("jobData", id=job)["text"]), LARGE)
+
+
+@on("local bullmq6")
+def test_a_replay_that_its_own_job_blocks_names_the_next_commands(place):
+    place.do("send", options={"jobId": "inv-1"})
+    place.do("complete", id=place.do("take"))
+    remove, again = replay(place.broker, "inv-1", "--data", '{"v":2}')[1].splitlines()[-2:]
+    same(onceoverd(*shlex.split(remove)[1:], "--yes")[0], 0)
+    code, said = replay(place.broker, "inv-1", "--data", '{"v":2}')
+    same((code, said.splitlines()[-1]), (3, again))
+    same(onceoverd(*shlex.split(again)[1:], "--yes")[0], 0)
+    same(payloads(place.broker), [{"v": 2}])
 
 
 @on("local bullmq513", "redis bullmq513", "redis bull4")

@@ -254,3 +254,12 @@ pub async fn newest_discarded(backend: &dyn Backend, queue: &QueueName, names: &
     }
     found.into_iter().max_by_key(|add| (add.trace.status.as_ref().map(|report| report.age), add.seq()))
 }
+
+/// Returns the number of the newest logged add that created a job with this ID.
+pub async fn newest_creator(backend: &dyn Backend, queue: &str, id: &str) -> Option<u64> {
+    if !has_add_log(backend) {
+        return None;
+    }
+    let recent = recent_adds(backend, queue, id).await.rows.into_iter().flatten();
+    recent.filter(|add| add.is_created() && add.job.as_deref() == Some(id)).filter_map(|add| add.seq()).max()
+}

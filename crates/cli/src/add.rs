@@ -6,7 +6,8 @@ use crate::{CHANGED, FAILURE, note, print_result};
 use onceover_actions::{adds, jobs};
 use onceover_args::client::{ReplayOf, ReplayOptions};
 use onceover_args::queue::QueueOptions;
-use onceover_backend::{AddJob, Backend, Error, ErrorKind, Guarded, NewJob, QueueName};
+use onceover_backend::{AddJob, Backend, Decision, Error, ErrorKind, Guarded, NewJob, QueueName};
+use onceover_broker::common::limits::ADD_LOG_PAYLOAD_BYTES_MAX;
 use onceover_connect::ServerUrl;
 use onceover_terminal::{self as terminal, Prompt};
 use onceover_views::text::decision::predicted_sentences;
@@ -51,14 +52,22 @@ pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<
     Ok(0)
 }
 
-pub async fn replay(backend: &Guarded, args: ReplayOptions) -> Result<u8, Error> {
+pub async fn replay(backend: &Guarded, address: &ServerUrl, args: ReplayOptions) -> Result<u8, Error> {
     let prompt = prompt(args.data.as_deref(), args.yes)?;
     let data = args.data.map(payload).transpose()?;
     let planned = match &args.source {
         ReplayOf::Add(seq) => adds::plan_logged_replay(backend, &args.queue, *seq, data.as_deref()).await,
         ReplayOf::Job(id) => match jobs::find(backend, &args.queue, id).await {
             Ok(detail) => Ok(adds::plan_replay(backend, &detail.job, data.as_deref()).await?),
-            Err(error) => Err(error),
+            Err(error) => {
+                let code = exit_code(error)?;
+                if let Some(seq) = adds::newest_creator(backend, &args.queue, id).await
+                    && let Some(command) = replay_command(address, &args.queue, &seq.to_string(), data.as_deref())
+                {
+                    note(format!("Add #{seq} created the last job with this ID. To replay that add:\n  {command}"));
+                }
+                return Ok(code);
+            }
         },
     };
     let adds::Replay { plan, summary, warnings } = match planned {
@@ -79,6 +88,7 @@ pub async fn replay(backend: &Guarded, args: ReplayOptions) -> Result<u8, Error>
     if prompt.is_some_and(|prompt| !prompt.is_confirmed("Replay?")) {
         return Ok(FAILURE);
     }
+    let next_step = finished_job_advice(address, &plan, data.as_deref());
     let report = match adds::send(backend, plan).await {
         Ok(report) => report,
         Err(error) => return exit_code(error),
@@ -87,7 +97,38 @@ pub async fn replay(backend: &Guarded, args: ReplayOptions) -> Result<u8, Error>
     row["job"] = report.result.job.as_str().into();
     print_result(args.json, &queue.in_json(row));
     note(&report.message);
+    if let Some(advice) = next_step
+        && report.result.decision == Decision::ExistingJobId
+    {
+        note(advice);
+    }
     Ok(if report.is_created || report.is_deferred { 0 } else { CHANGED })
+}
+
+/// Says how to run a replay whose job ID a finished job still has.
+fn finished_job_advice(address: &ServerUrl, plan: &AddJob, data: Option<&str>) -> Option<String> {
+    let owner = plan.prediction.held.as_ref()?.owner.as_ref().filter(|owner| !owner.state.is_unfinished())?;
+    let queue = plan.request.queue.to_string();
+    let reason = "A finished job keeps its ID until it is removed.";
+    let outlives_job = data.is_some() || plan.request.job.data.len() <= ADD_LOG_PAYLOAD_BYTES_MAX;
+    Some(match plan.request.seq {
+        Some(seq) if outlives_job => {
+            let remove = shell::command("remove", &address.arguments(), &[("queue", &queue)], &owner.id)?;
+            let replay = replay_command(address, &queue, &seq.to_string(), data)?;
+            format!("{reason} To remove the job and replay the add:\n  {remove}\n  {replay}")
+        }
+        _ => format!("{reason} Use `onceoverd retry` to run the job as it is, or Remove job and replay in the UI."),
+    })
+}
+
+/// Returns the command that replays a logged add. It reads a payload that is too long for a command from stdin.
+fn replay_command(address: &ServerUrl, queue: &str, seq: &str, data: Option<&str>) -> Option<String> {
+    let command = |data: Option<&str>| {
+        let mut flags = vec![("queue", queue), ("add", seq)];
+        flags.extend(data.map(|data| ("data", data)));
+        shell::flags_only("replay", &address.arguments(), &flags)
+    };
+    command(data).or_else(|| command(Some(STDIN)))
 }
 
 /// Returns the start of the payload that an add sends.
@@ -98,12 +139,8 @@ pub fn payload_excerpt(plan: &AddJob) -> String {
 /// Prints the command that replays the newest add that `owner` had made a duplicate, after its key or ID has been freed.
 pub async fn offer_replay(backend: &Guarded, address: &ServerUrl, queue: &QueueName, freed: &[&str], owner: &str) {
     let Some(add) = adds::newest_discarded(backend, queue, freed, owner).await else { return };
-    let command = shell::command("replay", &address.arguments(), &[("queue", &queue.to_string())], "NUMBER");
-    if let Some(start) = command.as_ref().and_then(|command| command.strip_suffix("NUMBER")) {
-        note(format!(
-            "Add #{0} was the last to be discarded as a duplicate. To replay it:\n  {start}--add {0}",
-            add.id
-        ));
+    if let Some(command) = replay_command(address, &queue.to_string(), &add.id, None) {
+        note(format!("Add #{} was the last to be discarded as a duplicate. To replay it:\n  {command}", add.id));
     }
 }
 

@@ -125,7 +125,7 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
         }
         Operation::Change(mut options) => change::change(&select(&mut options.queue).await?, &address, &options).await,
         Operation::Recover(mut options) => recover::recover(&select(&mut options.queue).await?, &options).await,
-        Operation::Replay(mut options) => add::replay(&select(&mut options.queue).await?, options).await,
+        Operation::Replay(mut options) => add::replay(&select(&mut options.queue).await?, &address, options).await,
         Operation::Check(options) => {
             let server = if options.is_quiet { open_quietly(&address, address_hint).await? } else { connect().await? };
             check::command::run(&server.searching_all_prefixes(), &address, &options).await
