@@ -1,4 +1,6 @@
 """Every front end reports the same statuses, warns about older payloads, and recovers missing work once."""
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
 from actions.places import HOUR, on
@@ -64,6 +66,32 @@ def test_selected_adds_are_replayed_once(broker: Broker, scheme: str | None) -> 
         contains(str(preview["summary"]), "3 older adds")
         assert ask("replayAdds", adds=selected, plan=preview["plan"])["ok"]
     same(ask("adds", chip="superseded")["total"], 1)
+
+
+@on("local bullmq6")
+@pytest.mark.parametrize("is_bunqueue", [False, True])
+def test_overlapping_recoveries_send_each_add_once(place, is_bunqueue: bool) -> None:
+    """These adds have no key that could hide a second replay."""
+    with place.broker.connect() as wire:
+        for number in range(30):
+            if is_bunqueue:
+                wire.call("Cancel", id=wire.call("PUSH", queue="mail", data={"v": number})["id"])
+            else:
+                place("DEL", f"bull:mail:{place.do('send', data={'v': number})}")
+    with ThreadPoolExecutor() as pool:
+        commands = [pool.submit(replay, place.broker, "--not-run") for _ in range(3)]
+        until("a recovery has begun", lambda: place.ask("adds", chip="replays")["total"])
+        assert "stopped early" not in place.ask("replayAdds", adds={"chip": "notRun"})["message"]
+    same([command.result() for command in commands if command.result()[0] not in (0, 3)], [])
+    same(sorted(row["replayOf"] for row in place.ask("adds", chip="replays", limit=100)["rows"]), list(range(1, 31)))
+
+
+@on("local bullmq6")
+def test_the_offer_of_a_key_counts_its_removed_job(place) -> None:
+    for version in (1, 2):
+        place.do("send", data={"v": version}, options=place.key("k"))
+    place("DEL", "bull:mail:1", "bull:mail:de:k")
+    contains(str(place.ask("replayAddsPreview", adds={"chip": "blocked", "keys": [[place.queue, "k"]]})["summary"]), "1 job", "1 older add")
 
 
 def test_statuses_follow_evictions(broker: Broker) -> None:

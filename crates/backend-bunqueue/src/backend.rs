@@ -286,6 +286,7 @@ impl Writer for BrokerBackend {
             ServerKind::Onceover => {
                 let mut push = crate::Push::from(request);
                 push.fields["replayOf"] = request.replay_of().into();
+                push.fields["replayOnce"] = request.is_exclusive.then_some(true).into();
                 onceover::send(&self.client, &push).await
             }
             ServerKind::Bunqueue => bunqueue::add::send(&self.client, &request.into()).await,

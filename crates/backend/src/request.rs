@@ -29,6 +29,8 @@ pub struct AddRequest {
     pub status: Option<Box<crate::status::StatusReport>>,
     /// When the job was added from which the request was read.
     pub job_added_at: Option<i64>,
+    /// Makes the broker refuse the replay if it has just accepted another exclusive one of the same add.
+    pub is_exclusive: bool,
 }
 
 impl AddRequest {

@@ -3,6 +3,9 @@
 use crate::{Add, Content, JobState};
 use serde::{Deserialize, Serialize};
 
+/// A broker's error for an [exclusive](crate::AddRequest::is_exclusive) replay that came second.
+pub const ALREADY_RECOVERED: &str = "RECOVERED Another recovery has just replayed this add";
+
 /// Ordered like the rows of the manual's table, of which the first match wins.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::IntoStaticStr,

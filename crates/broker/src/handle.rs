@@ -286,6 +286,11 @@ impl BrokerHandle {
         self.0.listener.config.rule_cache.applied_to(add)
     }
 
+    /// Returns false if another recovery has just replayed the bunqueue add `seq`.
+    pub fn claim_replay(&self, seq: u64) -> bool {
+        self.0.listener.config.replay_claims.claim(seq)
+    }
+
     fn with_keys(&self, mut command: Command) -> Box<Command> {
         self.0.listener.config.rule_cache.assign_command_keys(&mut command);
         Box::new(command)

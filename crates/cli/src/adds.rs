@@ -190,6 +190,9 @@ fn print(adds: &[Add], json: bool, Widths(widths): &mut Widths) {
         let end = add.trace.end.as_deref().map(|end| format!(" {}", end_sentence(end))).unwrap_or_default();
         let end = match add.status() {
             AddStatus::Unknown => end,
+            status if add.trace.status.as_ref().is_some_and(|report| report.replay > add.seq()) => {
+                format!("{end} Replayed later. Status: {}.", status.as_str())
+            }
             AddStatus::Completed | AddStatus::Pending | AddStatus::Failed if add.is_created() => end,
             status => format!("{end} Status: {}.", status.as_str()),
         };

@@ -92,11 +92,18 @@ fn print_preview(backend: &Guarded, args: &RecoverOptions, recovery: &Recovery) 
     for step in recovery.steps.iter().take(SAMPLE_ROWS) {
         note(format!("  #{} {} {}", step.seq, visible(&step.plan.request.job.name), payload_excerpt(&step.plan)));
     }
+    if recovery.steps.len() > SAMPLE_ROWS {
+        note(format!("  and {} more", recovery.steps.len() - SAMPLE_ROWS));
+    }
     for line in recovery.summary() {
         note(line);
     }
-    if recovery.has_others() && !args.oldest_first {
-        note("To run every add in order, pass --oldest-first, and repeat the command whenever its jobs have finished.");
+    if recovery.has_others() && !args.oldest_first && !recovery.steps.is_empty() {
+        note(if args.yes {
+            "The older adds become superseded. To run one, find it with `onceoverd adds --filter status:superseded`, and pass its number to --add."
+        } else {
+            "To run every add in order, cancel now and pass --oldest-first. Repeat that command whenever its jobs have finished."
+        });
     }
     for warning in recovery.warnings() {
         terminal::warn(&warning);

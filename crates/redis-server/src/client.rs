@@ -48,6 +48,8 @@ pub(crate) struct Client {
     pub(crate) is_inspector: bool,
     /// The entry of the add log that the client's adds replay.
     pub(crate) replay_of: Option<u64>,
+    /// The same entry, if no other recovery may replay it.
+    pub(crate) exclusive_replay: Option<u64>,
     /// No further request runs. The connection closes when its output is sent.
     pub(crate) is_closing: bool,
     /// The client has locked or unlocked a job.

@@ -11,6 +11,7 @@ use crate::testing::Testing;
 use hashbrown::HashMap;
 use onceover_broker::add_log::AddSource;
 use onceover_broker::add_log::scripted::ScriptEvent;
+use onceover_broker::common::replay_claims::ReplayClaims;
 use onceover_engine::time::Timestamp;
 use onceover_keyspace::{Access, Bytes, Command, Error, Keyspace, Reply, Wait};
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,6 +40,7 @@ pub(crate) struct State {
     pub(crate) was_flushed: bool,
     /// The entry in the add log that an internal connection is replaying.
     pub(crate) replay_of: Option<u64>,
+    pub(crate) replay_claims: ReplayClaims,
     /// Identifies the loaded data, so that a client notices a restart, restore or reset.
     pub(crate) run_id: u64,
     pub(crate) limits: Limits,
@@ -99,6 +101,7 @@ impl State {
             queue_index: QueueIndex::default(),
             was_flushed: false,
             replay_of: None,
+            replay_claims: ReplayClaims::default(),
             run_id: new_run_id(),
             limits,
             lets_in,
@@ -146,6 +149,9 @@ impl State {
         add.at = Timestamp(self.now);
         let common = &mut *add;
         let replay_of = self.replay_of;
+        if let Some(seq) = self.client().exclusive_replay {
+            self.replay_claims.claim(seq);
+        }
         let client = self.client();
         client.has_added = true;
         common.database = client.db;

@@ -4,7 +4,7 @@ mod text;
 
 use crate::ActionError;
 use crate::adds::{self, AddReport};
-use onceover_backend::status::{AddStatus, Cause, StatusReport};
+use onceover_backend::status::{ALREADY_RECOVERED, AddStatus, Cause, StatusReport};
 use onceover_backend::{Add, AddEdits, AddJob, Backend, Error, ErrorKind, Guarded, Loss, Plan, QueueName};
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use std::collections::{BTreeMap, HashSet};
@@ -67,6 +67,19 @@ fn age(add: &Add) -> u64 {
     add.trace.status.as_ref().map(|report| report.age).or(add.seq()).unwrap_or(0)
 }
 
+/// Appends those of `others` that a recovery of `selected` would supersede, so that its preview counts them.
+pub fn include_older(selected: &mut Vec<(u64, Add)>, mut others: Vec<(u64, Add)>) {
+    let mut newest: BTreeMap<(QueueName, String), u64> = BTreeMap::new();
+    let name = |add: &Add| Some((add.queue.clone(), add.key.as_deref().or(add.custom_id())?.to_owned()));
+    for (_, add) in selected.iter() {
+        let Some(name) = name(add) else { continue };
+        let newest = newest.entry(name).or_default();
+        *newest = age(add).max(*newest);
+    }
+    others.retain(|(_, add)| name(add).and_then(|name| newest.get(&name)).is_some_and(|newest| age(add) < *newest));
+    selected.extend(others);
+}
+
 /// Reads an add's present status. Returns `None` if the add has left the log, or if the broker is too old to report one.
 async fn current_status(backend: &Guarded, add: &Add) -> Result<Option<StatusReport>, Error> {
     Ok(backend.load_add(add).await?.and_then(|add| add.trace.status).map(|report| *report))
@@ -125,7 +138,8 @@ impl Recovery {
         if self.steps.len() == STEPS_MAX {
             return Err(refused(text::TOO_MANY));
         }
-        let original = backend.original_of_add(add, true).await?;
+        let mut original = backend.original_of_add(add, true).await?;
+        original.request.is_exclusive = true;
         let previewed = *original.request.status.clone().ok_or_else(|| refused(text::NO_STATUS))?;
         let is_recovered = previewed.status == AddStatus::Pending || previewed.replay.is_some();
         if is_recovered || (self.options.only_missing && !previewed.is_missing) {
@@ -200,6 +214,7 @@ impl Progress {
                 return report;
             }
             Err(ActionError::Refused(_)) => self.changed += 1,
+            Err(ActionError::Backend(error)) if error.message.contains(ALREADY_RECOVERED) => self.changed += 1,
             Err(ActionError::Unknown(message)) => self.error = Some(Error::new(ErrorKind::Unconfirmed, message)),
             Err(ActionError::Backend(error)) => self.error = Some(error),
         }

@@ -1,6 +1,6 @@
 //! Previews and applies the replay of many adds.
 
-use crate::recovery::{Options, Progress, Recovery};
+use crate::recovery::{Options, Progress, Recovery, include_older};
 use crate::ui::details::DetailSource;
 use crate::ui::{Applied, Plans};
 use onceover_activity::Ending;
@@ -28,7 +28,11 @@ pub trait AddLogSource: Sync {
 async fn plan(log: &dyn AddLogSource, request: &ReplayAdds) -> Result<Recovery, ApiError> {
     let only_missing = matches!(request.adds.chip, AddsChip::NotRun | AddsChip::Blocked);
     let mut recovery = Recovery::new(Options { only_missing, oldest_first: request.oldest_first });
-    let selected = log.select(&request.adds).await?;
+    let mut selected = log.select(&request.adds).await?;
+    if request.adds.chip == AddsChip::Blocked {
+        let not_run = AddsQuery { chip: AddsChip::NotRun, ..request.adds.clone() };
+        include_older(&mut selected, log.select(&not_run).await?);
+    }
     for (seq, _) in recovery.pick(&selected) {
         let source = log.source_of(*seq).await?;
         recovery.plan(source.backend(), *seq, &source.listed_add(*seq).await?).await?;

@@ -7,6 +7,7 @@ use crate::keys::libraries::{self, Version};
 use crate::layout::bull_detect;
 use crate::layout::flavor::{self, Detection};
 use crate::queues::queue_list;
+use crate::transport::budget::Headroom;
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::{DEFAULT_PREFIX, Flavor, Keyspace};
 use crate::transport::mistyped;
@@ -89,7 +90,11 @@ pub async fn prepare(servers: &Servers, base: &AddRequest, edits: &AddEdits) -> 
         }
     }
     let bytes = job.name.len() + job.data.len() + job.options.len() + job.key.len();
-    conn.current_headroom().await?.check_write("the job", bytes as u64)?;
+    let headroom = conn.current_headroom().await?;
+    headroom.check_write("the job", bytes as u64)?;
+    if headroom == Headroom::Free(0) && servers.info.eviction_policy.is_none() {
+        return Err(script::out_of_memory(&conn));
+    }
     Ok(request)
 }
 
@@ -219,7 +224,7 @@ pub async fn send(servers: &Servers, request: &AddRequest) -> Result<AddResult, 
     let (conn, keyspace, flavor) = &locate(servers, request).await?;
     let job = &StoredJob::from(request);
     if *flavor == Flavor::Bull {
-        return bull::add(conn, keyspace, job, request.replay_of()).await;
+        return bull::add(conn, keyspace, job, request).await;
     }
     let options: Json = serde_json::from_str(job.options).unwrap_or_default();
     let version = Version::read(conn, keyspace).await?;
@@ -231,14 +236,8 @@ pub async fn send(servers: &Servers, request: &AddRequest) -> Result<AddResult, 
         };
         let args = script_args(keyspace, job, &options, &owner, timestamp, version);
         let args: Vec<&str> = args.iter().map(AsRef::as_ref).collect();
-        let response = script::run_add(
-            conn,
-            source!("add.lua"),
-            &script_keys(keyspace, job.key, &owner),
-            &args,
-            request.replay_of(),
-        )
-        .await?;
+        let response =
+            script::run_add(conn, source!("add.lua"), &script_keys(keyspace, job.key, &owner), &args, request).await?;
         if let [Some(decision), Some(job)] = &list(&response).iter().map(text).collect::<Vec<_>>()[..]
             && decision != "again"
         {

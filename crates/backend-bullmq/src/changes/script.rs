@@ -1,11 +1,12 @@
 //! Runs the Lua scripts that change a queue.
 
 use crate::transport::connection::Connection;
-use onceover_backend::{Error, ErrorKind};
+use onceover_backend::{AddRequest, Error, ErrorKind};
 use redis::{Pipeline, Value};
 
 /// Errors that Redis returns before a script has written anything. It wraps some in an `ERR` if a script caused them.
-const REFUSALS: [&str; 17] = [
+const REFUSALS: [&str; 18] = [
+    "RECOVERED",
     "NOPERM",
     "NOAUTH",
     "READONLY",
@@ -47,17 +48,17 @@ pub async fn run(conn: &Connection, script: &str, keys: &[String], args: &[&str]
     check(conn, conn.write(&command).await?.pop().unwrap_or_default())
 }
 
-/// Works like [`run`]. An Onceover broker logs the script's add as a replay of the entry `original`.
+/// Works like [`run`]. An Onceover broker logs the script's add as a replay, if the request is one.
 pub async fn run_add(
     conn: &Connection,
     script: &str,
     keys: &[String],
     args: &[&str],
-    original: Option<u64>,
+    request: &AddRequest,
 ) -> Result<Value, Error> {
-    let Some(original) = original else { return run(conn, script, keys, args).await };
+    let Some(original) = request.replay_of() else { return run(conn, script, keys, args).await };
     let mut commands = Pipeline::new();
-    commands.cmd("ONCEOVER").arg("REPLAY").arg(original);
+    commands.cmd("ONCEOVER").arg("REPLAY").arg(original).arg(request.is_exclusive.then_some("ONCE"));
     commands.cmd("EVAL").arg(script).arg(keys.len()).arg(keys).arg(args);
     commands.cmd("ONCEOVER").arg("REPLAY").arg(0);
     check(conn, conn.write(&commands).await?.into_iter().nth(1).unwrap_or_default())
@@ -69,14 +70,13 @@ pub fn check(conn: &Connection, response: Value) -> Result<Value, Error> {
     let text = format!(" {} {}", error.code(), error.details().unwrap_or_default()).replace(" -", " ");
     let refusal = REFUSALS.into_iter().find(|refusal| text.contains(&format!(" {refusal} ")));
     conn.check(response).map_err(|error| match refusal {
-        Some("OOM") => Error::new(
-            ErrorKind::TooLarge,
-            format!(
-                "{} is out of memory. Free some with `onceoverd clean`, which works on a full server, or raise maxmemory.",
-                conn.address
-            ),
-        ),
+        Some("OOM") => out_of_memory(conn),
         Some(_) => error,
         None => Error::new(ErrorKind::Unconfirmed, error.message),
     })
+}
+
+pub fn out_of_memory(conn: &Connection) -> Error {
+    let advice = "Free some with `onceoverd clean`, which works on a full server, or raise maxmemory.";
+    Error::new(ErrorKind::TooLarge, format!("{} is out of memory. {advice}", conn.address))
 }

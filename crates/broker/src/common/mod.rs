@@ -12,5 +12,6 @@ pub mod loopback;
 pub(crate) mod open_files;
 pub mod progress;
 pub(crate) mod rate;
+pub mod replay_claims;
 pub mod secret;
 pub mod time_zone;

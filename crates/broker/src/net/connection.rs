@@ -9,6 +9,7 @@ use crate::common::access::Access;
 use crate::common::client::{Client, Problem};
 use crate::common::config::ConnSettings;
 use crate::common::limits::{GRACEFUL_CLOSE_TIMEOUT, READ_BYTES, RELEASE_AFTER, WRITE_BYTES};
+use crate::common::replay_claims::ReplayClaims;
 use crate::core::message::Message;
 use crate::core::rule_cache::RuleCache;
 use crate::net::in_flight::InFlight;
@@ -39,6 +40,7 @@ pub struct Session {
     pub access: Arc<Access>,
     /// Assigns rule keys to adds.
     pub rule_cache: RuleCache,
+    pub replay_claims: ReplayClaims,
     pub settings: ConnSettings,
     /// Whether a Redis client is passed on instead of refused.
     pub serves_redis: bool,

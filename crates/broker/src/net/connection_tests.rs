@@ -32,6 +32,7 @@ async fn client(inbox: &Inbox, conn: u64, silence_max: Duration) -> TcpStream {
         inbox: inbox.clone(),
         access: Arc::default(),
         rule_cache: Default::default(),
+        replay_claims: Default::default(),
         settings,
         frame_budget: Arc::default(),
         serves_redis: false,

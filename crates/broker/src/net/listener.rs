@@ -6,6 +6,7 @@ use crate::common::config::ConnSettings;
 use crate::common::error::ListenError;
 use crate::common::limits::{ACCEPT_BATCH_MAX, ACCEPT_PAUSE, BACKLOG_MAX, READ_BYTES, REJECTING_MAX};
 use crate::common::loopback::expect_free;
+use crate::common::replay_claims::ReplayClaims;
 use crate::core::message::Message;
 use crate::core::rule_cache::RuleCache;
 use crate::net::connection::{Session, Socket, close_gracefully, serve};
@@ -51,6 +52,7 @@ pub struct ListenerConfig {
     pub access: Arc<Access>,
     /// Assigns rule keys to adds.
     pub rule_cache: RuleCache,
+    pub replay_claims: ReplayClaims,
     /// If set, clients must use TLS.
     pub tls: Option<Arc<Tls>>,
     /// The maximum number of concurrent connections.
@@ -96,6 +98,7 @@ impl Listener {
             inbox: self.inbox.clone(),
             access: Arc::clone(&self.config.access),
             rule_cache: self.config.rule_cache.clone(),
+            replay_claims: self.config.replay_claims.clone(),
             settings: self.config.connection,
             serves_redis: false,
             frame_budget: Arc::clone(&self.frame_budget),

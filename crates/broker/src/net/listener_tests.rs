@@ -13,6 +13,7 @@ async fn connections_are_accepted_a_few_at_a_time() {
     let rules = ListenerConfig {
         access: Arc::default(),
         rule_cache: RuleCache::default(),
+        replay_claims: Default::default(),
         tls: None,
         conns_max: CLIENTS,
         connection: ConnSettings::default(),

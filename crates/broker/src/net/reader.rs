@@ -13,7 +13,7 @@ use crate::net::connection::Session;
 use crate::net::handoff::is_redis;
 use crate::net::in_flight::InFlight;
 use crate::net::partial_frames::Reservation;
-use crate::net::request_filter::RequestFilter;
+use crate::net::request_filter::{RequestFilter, reject_claimed_replay};
 use crate::outbox::channel::WakeSuppressor;
 use crate::outbox::{self, SendBacklog};
 use crate::scheduler::inbox::{CoreStopped, Inbox};
@@ -244,7 +244,12 @@ impl Forward<'_> {
             // If the core has stopped, sending the frame fails too.
             let _ = self.session.inbox.send(Message::Problem(Arc::clone(&self.session.client), problem));
         }
-        let admitted = self.filter.admit(decoded, payload);
+        let mut admitted = self.filter.admit(decoded, payload);
+        if let CoreRequest::Engine(Command::Push { replay_of: Some(seq), .. }) = admitted.frame.request
+            && let Some(rejection) = reject_claimed_replay(&self.session.replay_claims, seq, payload)
+        {
+            admitted.frame.request = rejection;
+        }
         self.in_flight.register(admitted.frame.number, admitted.req_id, admitted.protocol2);
         if matches!(&admitted.frame.request, CoreRequest::Engine(command) if command.is_chunked()) {
             self.in_flight.wait_for(admitted.frame.number);

@@ -7,9 +7,12 @@ use crate::common::access::Access;
 use crate::common::client::{Client, INVALID_TOKEN, Problem, RATE_LIMITED};
 use crate::common::config::RateLimit;
 use crate::common::limits::PROBLEM_FRAME_BYTES_MAX;
+use crate::common::replay_claims::ReplayClaims;
 use crate::core::message::{CoreRequest, Frame, RejectedFrame};
 use crate::net::rate_limit::RateWindow;
+use onceover_backend::status::ALREADY_RECOVERED;
 use onceover_wire::frame::oversize_error;
+use onceover_wire::msgpack::{Raw, Value};
 use onceover_wire::request::{DecodeError, DecodeErrorKind, Decoded, ReqId, Request};
 use onceover_wire::summarize_request;
 use std::sync::Arc;
@@ -156,6 +159,15 @@ impl RequestFilter {
         self.requests += 1;
         request
     }
+}
+
+/// Claims the add `seq` for a `PUSH` with `replayOnce`. Returns a rejection if another replay has the claim.
+#[cold]
+pub fn reject_claimed_replay(claims: &ReplayClaims, seq: u64, payload: &[u8]) -> Option<CoreRequest> {
+    let Value::Map(fields) = Raw::parse(payload).ok()?.value() else { return None };
+    let is_exclusive =
+        fields.named().any(|(name, raw)| name == Some(&b"replayOnce"[..]) && matches!(raw.value(), Value::Bool(true)));
+    (is_exclusive && !claims.claim(seq)).then(|| reject(ALREADY_RECOVERED.to_owned(), None))
 }
 
 fn is_unreadable(error: &DecodeError) -> bool {

@@ -3,6 +3,7 @@
 use crate::compose::parse_exact;
 use crate::core_backend::jobs::planned;
 use crate::core_backend::{failure, read, write, write_error};
+use onceover_backend::status::ALREADY_RECOVERED;
 use onceover_backend::{
     AddEdits, AddRequest, AddResult, Decision, Error, ErrorKind, Job, LogSelection, OriginalAdd, PreparedAdd,
     QueueName, Result,
@@ -98,6 +99,9 @@ pub async fn send(broker: &BrokerHandle, request: &AddRequest) -> Result<AddResu
         Some(name) => Command::Schedule(ScheduleCommand::RunNow { name: name.into() }),
         None => Command::Push { add: Push::from(request).decode()?, replay_of: request.seq },
     };
+    if request.is_exclusive && request.seq.is_some_and(|seq| !broker.claim_replay(seq)) {
+        return Err(failure(ALREADY_RECOVERED.to_owned()));
+    }
     let CallResponse { reply, add_seq, .. } = broker.submit(command).await;
     let reply = reply.map_err(write_error)?;
     let logged = read(broker, move |core| Some((add_seq?, core.add_log.get(add_seq?)?.decided()?.clone()))).await?;

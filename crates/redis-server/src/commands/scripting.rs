@@ -3,6 +3,7 @@
 use super::{Args, Executor, Outcome, is, subcommand_error};
 use crate::recorder::{PageRequest, PendingAdd, Record, finished_job, local_id, scheduled_add};
 use crate::state::{ScriptRun, State};
+use onceover_backend::status::ALREADY_RECOVERED;
 use onceover_broker::add_log::scripted::ScriptEvent;
 use onceover_engine::model::fault::Fault;
 use onceover_keyspace::{Error, Reply, number};
@@ -31,8 +32,14 @@ pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
         return super::timestamps::run(state, &args[2..]);
     }
     if is(args[1], "replay") {
-        let [seq] = args[2..] else { return Err(Error::arity("onceover|replay")) };
-        state.client().replay_of = u64::try_from(number::integer(seq)?).ok().filter(|seq| *seq > 0);
+        let (seq, is_exclusive) = match args[2..] {
+            [seq] => (seq, false),
+            [seq, word] if is(word, "once") => (seq, true),
+            _ => return Err(Error::SYNTAX),
+        };
+        let original = u64::try_from(number::integer(seq)?).ok().filter(|seq| *seq > 0);
+        state.client().replay_of = original;
+        state.client().exclusive_replay = original.filter(|_| is_exclusive);
         return Ok(Reply::Integer(1));
     }
     if !is(args[1], "adds") {
@@ -75,6 +82,10 @@ impl Executor {
 
     pub(super) fn eval(&mut self, args: Args, is_read_only: bool) -> Outcome {
         let arguments = split_keys(args)?;
+        let original = self.state().client().exclusive_replay;
+        if original.is_some_and(|seq| self.state().replay_claims.is_claimed(seq)) {
+            return Err(Error::fixed(ALREADY_RECOVERED));
+        }
         let id = self.load(args[1])?;
         Ok(self.run_script(&id, arguments, is_read_only))
     }

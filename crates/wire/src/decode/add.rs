@@ -51,7 +51,8 @@ const PLAIN: SlotSet = SlotSet::of(&[
 
 pub fn push(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
     let add = names::queue_text(fields).and_then(|queue| add(fields, queue, "jobId", &unknown::PUSH, ctx));
-    match (add, fields.integer(&n::REPLAY_OF)) {
+    // The broker acts on `replayOnce` before the command reaches the engine.
+    match (add, fields.flag("replayOnce").and_then(|_| fields.integer(&n::REPLAY_OF))) {
         (Ok(add), Ok(original)) => engine(Command::Push { add, replay_of: original.map(i64::unsigned_abs) }),
         (Err(error), _) | (_, Err(error)) => Err(with_add(error, fields, fields, "jobId")),
     }

@@ -5,7 +5,7 @@ use super::{Field, Kind, field, flag, id, number, queue, text};
 use std::sync::LazyLock;
 
 pub static PUSH: LazyLock<Vec<Field>> =
-    LazyLock::new(|| [vec![queue(), number(n::REPLAY_OF)], job(), identity()].concat());
+    LazyLock::new(|| [vec![queue(), number(n::REPLAY_OF), flag("replayOnce")], job(), identity()].concat());
 
 /// An entry of `PUSHB`. Clients send its ID as `customId`.
 pub static BATCH_JOB: LazyLock<Vec<Field>> = LazyLock::new(|| [job(), vec![id("customId")], identity()].concat());

@@ -6,7 +6,7 @@ use crate::transport::connection::Connection;
 use crate::transport::keyspace::Keyspace;
 use crate::transport::value::{list, number, text};
 use onceover_backend::scripted::{loose_flag, loose_number, requested_id};
-use onceover_backend::{AddResult, Decision, Error, ErrorKind};
+use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind};
 use redis::cmd;
 use serde_json::{Value as Json, json};
 
@@ -53,7 +53,7 @@ pub async fn add(
     conn: &Connection,
     keyspace: &Keyspace,
     job: &StoredJob<'_>,
-    original: Option<u64>,
+    request: &AddRequest,
 ) -> Result<AddResult, Error> {
     let now = crate::now(conn).await?;
     let stored = with_timestamp(job.options, now).ok_or_else(foreign_options)?;
@@ -67,7 +67,7 @@ pub async fn add(
     let (now, push, ttl) = (now.to_string(), if is_lifo { "RPUSH" } else { "LPUSH" }, ttl.unwrap_or_default());
     let args = [id.as_str(), job.name, job.data, &stored, &now, &delay, &priority, push, job.key, &ttl];
     let source = script::source(include_str!("scripts/add.lua"));
-    let response = crate::changes::script::run_add(conn, &source, &[keyspace.key("")], &args, original).await?;
+    let response = crate::changes::script::run_add(conn, &source, &[keyspace.key("")], &args, request).await?;
     let [decision, id] = [0, 1].map(|index| list(&response).get(index).and_then(text).unwrap_or_default());
     if decision == "collision" {
         return Err(collision(&id));
