@@ -85,3 +85,16 @@ def test_a_worker_that_disconnects_during_a_run(broker):
         program.ask("send", "bullmq6", "bull", "mail")
         program.ask("take", "bullmq6", "bull", "mail")
     same([row["code"] for row in until("the worker is gone", lambda: check(address)[1])], ["worker-disconnected"])
+
+
+@on("redis bullmq6", "local bullmq6")
+def test_successful_retries_end_the_failure_rate(place):
+    url = place.server.url
+    for order in range(5):
+        place.do("send", data={"order": order})
+        place.do("fail", id=place.do("take"))
+    same([row["code"] for row in check(url)[1]], ["failure-rate"])
+    rows("retry", url, "--queue", "mail", "--all", "--yes")
+    for _ in range(5):
+        place.do("complete", id=place.do("take"))
+    same(check(url)[1], [])

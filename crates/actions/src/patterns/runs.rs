@@ -189,7 +189,9 @@ pub fn failure_rate(facts: &Facts<'_>) -> Option<Finding> {
     let history = &facts.found.history;
     let start = facts.now - RECENT_PERIOD;
     let failures = || history.runs.iter().filter(|run| run.is_final && has_failed(run));
-    let recent: Vec<&EndedRun> = failures().filter(|run| run.at > start).collect();
+    let last_outcomes: BTreeMap<&String, RunOutcome> = history.runs.iter().map(|run| (&run.job, run.outcome)).collect();
+    let has_recovered = |run: &EndedRun| last_outcomes.get(&run.job) == Some(&RunOutcome::Completed);
+    let recent: Vec<&EndedRun> = failures().filter(|run| run.at > start && !has_recovered(run)).collect();
     // A job that is retried and fails again counts once.
     let jobs = recent.iter().map(|run| &run.job).collect::<BTreeSet<_>>().len() as u64;
     let baseline = failures().filter(|run| (start - BASELINE_PERIOD..=start).contains(&run.at)).count() as u64;

@@ -310,7 +310,11 @@ impl Checker<'_> {
         }
         let is_excluded = |name: &&QueueName| options.excluded.iter().any(|pattern| matches(pattern, name));
         self.report.excluded_queues = queues.keys().filter(is_excluded).count() as u64;
-        queues.into_values().filter(|queue| is_selected(options, &queue.name)).collect()
+        queues.retain(|name, _| is_selected(options, name));
+        if queues.is_empty() && self.report.excluded_queues > 0 {
+            self.note(Weight::Missing, "The check is incomplete: --exclude has left no queue to check.".to_owned());
+        }
+        queues.into_values().collect()
     }
 
     async fn check_server(&mut self) -> Result<(), Error> {
