@@ -114,11 +114,23 @@ async fn read_batch(
         }
         Ok(links)
     };
-    let mut links: Vec<JobLinks> = jobs.iter().zip(links).map(complete).collect::<Result<_, Error>>()?;
+    let links = jobs.iter().zip(links).map(complete).collect::<Result<_, Error>>()?;
+    read_for_actions(conn, keyspace, jobs, actions, &parents, links).await
+}
+
+/// Adds the links that only some actions depend on.
+async fn read_for_actions(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    jobs: &[Job],
+    actions: &[JobAction],
+    parents: &[Option<Parent>],
+    mut links: Vec<JobLinks>,
+) -> Result<Vec<JobLinks>, Error> {
     let is_retry = actions.contains(&JobAction::Change(JobChange::Retry));
     if is_retry {
         read_failed_children(conn, keyspace, jobs, &mut links).await?;
-        parents::read_retry_consequences(conn, keyspace, jobs, &parents, &mut links).await?;
+        parents::read_retry_consequences(conn, keyspace, jobs, parents, &mut links).await?;
     }
     if is_retry || actions.iter().any(|action| action.is_removal()) {
         read_key_consequences(conn, keyspace, jobs, &mut links).await?;

@@ -41,7 +41,7 @@ pub struct AddEntry {
     /// The runs and the end of that job. Unlike `job`, this is also kept for an add without a key or custom ID.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub record: Option<Arc<JobRecord>>,
-    /// Set only in a copy from [`AddLog::with_status`](super::add_log::AddLog::with_status).
+    /// Set only in a copy from [`AddLog::with_status`](super::AddLog::with_status).
     #[serde(skip)]
     pub status: Option<Box<onceover_backend::status::StatusReport>>,
     #[serde(skip)]

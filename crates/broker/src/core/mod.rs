@@ -308,19 +308,21 @@ impl<S: Storage> Core<S> {
             Message::Alert(alert) => turn.alerts.push(*alert),
             Message::View(view) => self.waiting_views.push(view),
             Message::ViewWithoutLog(view) => turn.views.push(view),
-            Message::Stop => {
-                // Release jobs as on a disconnect, so that a clean shutdown does not cost them an attempt.
-                let mut conns: Vec<ConnId> = outbox.conns().collect();
-                conns.sort_unstable();
-                for conn in conns {
-                    self.engine.disconnect(now, conn, &mut turn.effects);
-                }
-                self.engine.finish_releases(now, &mut turn.effects);
-                self.engine.write_all();
-                turn.end.stop = true;
-            }
+            Message::Stop => self.stop_cleanly(now, turn, outbox),
         }
         None
+    }
+
+    /// Releases jobs as on a disconnect, so that a clean shutdown does not cost them an attempt.
+    fn stop_cleanly(&mut self, now: Timestamp, turn: &mut Turn, outbox: &Outbox) {
+        let mut conns: Vec<ConnId> = outbox.conns().collect();
+        conns.sort_unstable();
+        for conn in conns {
+            self.engine.disconnect(now, conn, &mut turn.effects);
+        }
+        self.engine.finish_releases(now, &mut turn.effects);
+        self.engine.write_all();
+        turn.end.stop = true;
     }
 
     fn disconnect(&mut self, now: Timestamp, conn: ConnId, turn: &mut Turn, outbox: &mut Outbox) {

@@ -198,7 +198,8 @@ fn deferral_status(entry: &AddEntry, owner: Option<&AddEntry>) -> Option<AddStat
 /// Gives each add the jobs with its key or ID and an equal payload that had not started when it arrived.
 fn share_equal_jobs(cases: &mut [Case<'_>]) {
     // For each status, the job that stayed unstarted the longest, and the index of its add.
-    let mut jobs: HashMap<(Digest, Digest), [Option<(u64, usize)>; JOB_STATUSES.len()]> = HashMap::new();
+    type JobsByStatus = [Option<(u64, usize)>; JOB_STATUSES.len()];
+    let mut jobs: HashMap<(Digest, Digest), JobsByStatus> = HashMap::new();
     for (index, Case { entry, identity, verdict, .. }) in cases.iter().enumerate() {
         let Some(work) = verdict.work.filter(|work| work.creator == entry.seq && !entry.has_edited_job()) else {
             continue;
