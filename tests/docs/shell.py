@@ -72,6 +72,7 @@ class Shell:
         elif args[:1] == ["check"] and has_address:
             code, output = self.run(command)
             assert code == 3 and "stuck-key" in output, (code, output)
+            output = re.sub(r"Began .*? ago\.", "Began 5m ago.", output)
             contains(output, *re.findall(r"^```text\n(error: stuck-key .*?)^```", self.page, re.MULTILINE | re.DOTALL))
         elif "--follow" in args or "-N" in args:
             self.follow(command, lambda output: self.add_job(broker) or "followed" in output)
