@@ -122,6 +122,8 @@ def test_release_and_replay_by_keyboard(keys):
     expect(keys.at("keys.release.confirm")).to_be_focused()
     press(keys, "Enter")
     expect(keys.at("keys.gone")).to_be_visible()
+    # Beside this job, the replay would have a warning, and its button would not get the focus.
+    assert keys.wire.call("Cancel", id=owner)["ok"]
     expect(keys.page.locator(DIALOG)).to_have_count(0)
     press(keys, "g", "a")
     expect(keys.at("adds.table")).to_be_focused()
