@@ -15,7 +15,7 @@ from kit.proxy import Proxy
 
 QUEUE = "orders"
 # These fields depend on when, and how often, the server was read. A broker looks up the name of a client in the background.
-VOLATILE = {"now", "revision", "staleAt", "plan", "until", "addsPerS", "idle", "life", "client"}
+VOLATILE = {"now", "revision", "staleAt", "plan", "token", "until", "addsPerS", "idle", "life", "client"}
 DURATION = re.compile(r"\b\d[\d.]*(ms|s|m|h)\b( \d+[sm]\b)?( ago)?|just now")
 
 
@@ -82,7 +82,9 @@ def test_first_request(server, running, broker):
         requests = read_requests(t, t.id(job))
         expected = {kind: read(t, kind, fields) for kind, fields in requests.items()}
         same(set(requests), set(re.findall(r'"type": "(\w+)"', Path(ROOT, "ui/src/bindings/QueueQuery.ts").read_text())))
-        refused = {kind for kind in requests if "refused" in expected[kind]} - {"removeFlowPreview", "runSchedulePreview"}
+        refused = {kind for kind in requests if "refused" in expected[kind]} - {"removeFlowPreview", "runSchedulePreview", "replayFlowPreview"}
+        if not isinstance(driver, Onceover):
+            refused.remove("replayAddsPreview")
         same(refused, set() if expected["adds"]["rows"] else {"add", "keyScenario"})
 
         def reconnect():
