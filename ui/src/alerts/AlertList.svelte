@@ -42,6 +42,8 @@
   });
 
   async function refresh(): Promise<void> {
+    // New alerts would push an open menu out of view.
+    if (document.querySelector('.alerts-panel [aria-haspopup="menu"][aria-expanded="true"]')) return;
     const latest = { revision: live.overview?.revision, count: activeCount };
     const isCurrent =
       loaded?.revision === latest.revision && loaded?.count === latest.count && !alerts.error && !view?.checking;
