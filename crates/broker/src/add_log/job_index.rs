@@ -25,6 +25,8 @@ pub(crate) struct JobIndex {
     generations: VecDeque<(Generation, u64)>,
     late: HashMap<u64, VecDeque<u64>>,
     pub(crate) late_count: usize,
+    /// How many adds the ID of each of the engine's jobs has blocked.
+    pub(crate) id_duplicates: HashMap<Generation, u64>,
     hasher: DefaultHashBuilder,
 }
 
@@ -53,7 +55,16 @@ impl JobIndex {
             }
         } else if let Some(job) = created_job(entry) {
             self.creators.insert(self.hasher.hash_one(job), entry.seq);
-        } else if let Some(name) = late_name(entry) {
+        } else {
+            self.insert_duplicate(entry);
+        }
+    }
+
+    fn insert_duplicate(&mut self, entry: &AddEntry) {
+        if let Some(job) = id_holder(entry) {
+            *self.id_duplicates.entry(job).or_default() += 1;
+        }
+        if let Some(name) = late_name(entry) {
             self.late.entry(self.hasher.hash_one(name)).or_default().push_back(entry.seq);
             self.late_count += 1;
         }
@@ -69,7 +80,21 @@ impl JobIndex {
             && *creator.get() == entry.seq
         {
             creator.remove();
-        } else if let Some(name) = late_name(entry)
+        } else {
+            self.evict_duplicate(entry);
+        }
+    }
+
+    fn evict_duplicate(&mut self, entry: &AddEntry) {
+        if let Some(job) = id_holder(entry)
+            && let Entry::Occupied(mut count) = self.id_duplicates.entry(job)
+        {
+            *count.get_mut() -= 1;
+            if *count.get() == 0 {
+                count.remove();
+            }
+        }
+        if let Some(name) = late_name(entry)
             && let Entry::Occupied(mut late) = self.late.entry(self.hasher.hash_one(name))
         {
             late.get_mut().pop_front();
@@ -91,6 +116,17 @@ impl JobIndex {
     pub(crate) fn shift(&mut self, by: u64) {
         self.creators.values_mut().chain(self.late.values_mut().flatten()).for_each(|seq| *seq += by);
         self.generations.iter_mut().for_each(|(_, seq)| *seq += by);
+    }
+}
+
+/// Returns the engine's job whose ID made an add a duplicate.
+#[inline]
+fn id_holder(entry: &AddEntry) -> Option<Generation> {
+    let decision = &entry.decided()?.decision;
+    if matches!(decision.code, DecisionCode::ExistingJobId | DecisionCode::ExistingElsewhere) {
+        decision.generation
+    } else {
+        None
     }
 }
 

@@ -18,6 +18,12 @@ struct Location {
 }
 
 impl AddLog {
+    /// Counts the logged adds that a bunqueue job's ID has blocked. The engine counts them only for keys.
+    #[must_use]
+    pub fn id_duplicates(&self, job: Generation) -> u64 {
+        self.keyed.jobs.id_duplicates.get(&job).copied().unwrap_or(0)
+    }
+
     /// Returns the add that created a bunqueue job.
     #[must_use]
     pub fn creator(&self, job: Generation) -> Option<&AddEntry> {

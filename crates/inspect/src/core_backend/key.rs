@@ -41,7 +41,7 @@ pub fn open(core: &CoreView<'_>, queue: &str, text: &str, is_job_id: bool) -> Op
     let has_id = |add: &&AddEntry| add.decided().is_some_and(|record| record.add.custom_id.as_ref() == Some(&job.id));
     (is_job_id || (job.has_custom_id && *job.spec.queue == *queue)).then(|| OpenedKey {
         key: local_key::job_id(core, job, &mut blockers),
-        row: job_ids::row(core, job, &job_ids::count_duplicates(core), &mut blockers),
+        row: job_ids::row(core, job, &mut blockers),
         adds: core.add_log.iter().filter(has_id).take(KEY_ADDS_MAX).map(with_row).collect(),
         queue: local_queue::find(core, &job.spec.queue),
         worker: worker(core, &inspector, job),

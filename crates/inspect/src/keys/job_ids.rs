@@ -5,11 +5,9 @@
 use crate::query::local_key;
 use onceover_backend::JobState;
 use onceover_broker::CoreView;
-use onceover_broker::add_log::Category;
 use onceover_engine::api::view::BlockerCache;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Job, StoredState};
-use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
 use onceover_views::api::request::KeysSort;
 use onceover_views::api::view::{KeyCounts, KeyKind, KeyRow, KeysPage, Strategy};
@@ -20,23 +18,6 @@ use onceover_views::rows::key::{KeyFacts, ParsedQuery};
 use onceover_views::rows::values::{Id, Queue};
 use onceover_views::text::key::missing_owner;
 use onceover_views::text::words::backend_state;
-use std::collections::HashMap;
-
-pub type DuplicateCounts = HashMap<Generation, u64>;
-
-/// Counts the logged adds that each job's ID has blocked. The engine counts them only for keys.
-pub fn count_duplicates(core: &CoreView<'_>) -> DuplicateCounts {
-    let mut counts = DuplicateCounts::new();
-    for entry in core.add_log.in_category_before(Category::Deduplicated, u64::MAX) {
-        if let Some(record) = entry.decided()
-            && matches!(record.decision.code, DecisionCode::ExistingJobId | DecisionCode::ExistingElsewhere)
-            && let Some(job) = record.decision.generation
-        {
-            *counts.entry(job).or_default() += 1;
-        }
-    }
-    counts
-}
 
 /// Returns a page of job IDs, with `counts` for the chips. Scans only the newest IDs, starting at the cursor if the
 /// order is newest first.
@@ -46,14 +27,13 @@ pub fn page(core: &CoreView<'_>, query: &ParsedQuery, counts: KeyCounts) -> Keys
         let (created_at, _) = sort_key.numbers();
         (Timestamp(created_at.saturating_neg()), Generation(sort_key.tiebreaker()))
     });
-    let duplicates = count_duplicates(core);
     let in_order = newest_first && query.filter.is_empty();
     let scan_limit = if in_order { query.page.limit + 1 } else { JOB_ID_SCAN_MAX };
     let jobs = core.engine.custom_ids(after).take(scan_limit);
     let candidates: Vec<(&Job, String)> = jobs.map(|job| (job, job.id.to_string())).collect();
     let (mut rows, mut blockers) = (Vec::new(), BlockerCache::default());
     for (job, id) in &candidates {
-        let facts = facts(core, job, id, &duplicates, &mut blockers);
+        let facts = facts(core, job, id, &mut blockers);
         if query.filter.accepts(&facts) {
             let rank = facts.rank(query);
             let is_by_age = sorts_newest_first(query.sort) && rank.numbers.0 != i64::MIN;
@@ -68,7 +48,7 @@ pub fn page(core: &CoreView<'_>, query: &ParsedQuery, counts: KeyCounts) -> Keys
     KeysPage {
         revision: core.revision,
         now: core.now.0,
-        rows: rows.into_iter().map(|(_, job)| row(core, job, &duplicates, &mut blockers)).collect(),
+        rows: rows.into_iter().map(|(_, job)| row(core, job, &mut blockers)).collect(),
         next: next.map(|sort_key| sort_key.cursor()),
         total,
         hidden: counts.job_ids.saturating_sub(total),
@@ -91,7 +71,6 @@ pub fn facts<'a>(
     core: &CoreView<'_>,
     job: &'a Job,
     id: &'a str,
-    duplicates: &DuplicateCounts,
     blockers: &mut BlockerCache,
 ) -> KeyFacts<'a, impl Fn() -> (JobState, Option<Strategy>) + use<>> {
     let mut alerts = AlertCodes::default();
@@ -110,7 +89,7 @@ pub fn facts<'a>(
         ttl_ms: None,
         expires_at: None,
         last_add_at: None,
-        deduplicated: duplicates.get(&job.generation).copied().unwrap_or(0),
+        deduplicated: core.add_log.id_duplicates(job.generation),
         extended: 0,
         replaced: 0,
         alerts,
@@ -118,9 +97,9 @@ pub fn facts<'a>(
     }
 }
 
-pub fn row(core: &CoreView<'_>, job: &Job, duplicates: &DuplicateCounts, blockers: &mut BlockerCache) -> KeyRow {
+pub fn row(core: &CoreView<'_>, job: &Job, blockers: &mut BlockerCache) -> KeyRow {
     let id = local_key::job_id(core, job, blockers);
-    let row = facts(core, job, &job.id.to_string(), duplicates, blockers)
-        .row(job.generation.0, stuck_alert(&id).into_iter().collect());
+    let row =
+        facts(core, job, &job.id.to_string(), blockers).row(job.generation.0, stuck_alert(&id).into_iter().collect());
     KeyRow { missing_owner: missing_owner(&id), ..row }
 }

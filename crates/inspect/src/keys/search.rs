@@ -4,7 +4,7 @@
 //! keys in bounded steps, between which the core serves clients, and keeps only the rows of that page.
 
 use crate::keys::health::{Health, HealthCache};
-use crate::keys::job_ids::{self, DuplicateCounts};
+use crate::keys::job_ids;
 use crate::keys::row::{facts, recently_released, row};
 use crate::query::core_access::read_core;
 use crate::query::key_alerts::KeyInspector;
@@ -145,13 +145,13 @@ impl Search {
         scanned < KEY_STEP_MAX
     }
 
-    fn merge_stuck_ids(&mut self, core: &CoreView<'_>, duplicates: &DuplicateCounts) {
+    fn merge_stuck_ids(&mut self, core: &CoreView<'_>) {
         let mut blockers = BlockerCache::default();
         let jobs = self.health.stuck_ids.iter().filter_map(|job| core.engine.job_by_generation(*job));
         let ids: Vec<_> = jobs.map(|job| (job, job.id.to_string())).collect();
         let mut rows = Vec::new();
         for (job, id) in &ids {
-            let facts = job_ids::facts(core, job, id, duplicates, &mut blockers);
+            let facts = job_ids::facts(core, job, id, &mut blockers);
             if facts.is_in(self.query.chip) && self.query.filter.accepts(&facts) {
                 let rank = Rank { tiebreaker: JOB_ID_TIEBREAKER | job.generation.0, ..facts.rank(&self.query) };
                 rows.push((rank, Item::JobId(job.generation)));
@@ -168,9 +168,7 @@ impl Search {
     }
 
     fn build_page(&mut self, core: &CoreView<'_>) -> KeysPage {
-        let has_ids = !self.health.stuck_ids.is_empty();
-        let duplicates = if has_ids { job_ids::count_duplicates(core) } else { DuplicateCounts::new() };
-        self.merge_stuck_ids(core, &duplicates);
+        self.merge_stuck_ids(core);
         let inspector = KeyInspector::new(core);
         let counts = self.counts(core);
         let next = self.rows.last().filter(|_| self.more).map(|(sort_key, _)| sort_key.cursor());
@@ -179,9 +177,7 @@ impl Search {
             Item::Key(entry) => {
                 core.engine.key_by_entry(entry).map(|key| row(core, &inspector, key, self.health.codes(key)))
             }
-            Item::JobId(job) => {
-                core.engine.job_by_generation(job).map(|job| job_ids::row(core, job, &duplicates, &mut blockers))
-            }
+            Item::JobId(job) => core.engine.job_by_generation(job).map(|job| job_ids::row(core, job, &mut blockers)),
         });
         KeysPage {
             revision: core.revision,
