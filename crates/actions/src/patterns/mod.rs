@@ -1,5 +1,5 @@
 //! The rules behind every [finding](Finding) (docs/check.md). The command line, MCP, the alerts and the metrics supply the keys and adds
-//! that they have, [`Patterns::finish`] reads the rest, and [`judge`] decides.
+//! that they have, [`Patterns::finish`] reads the rest, and [`judge()`] decides.
 
 mod adds;
 pub mod copies;
