@@ -15,7 +15,7 @@ from kit.proxy import Proxy
 
 QUEUE = "orders"
 # These fields depend on when, and how often, the server was read. A broker looks up the name of a client in the background.
-VOLATILE = {"now", "revision", "staleAt", "plan", "token", "until", "addsPerS", "idle", "life", "client"}
+VOLATILE = {"now", "revision", "staleAt", "plan", "token", "until", "addsPerS", "idle", "life", "client", "connectedAt"}
 DURATION = re.compile(r"\b\d[\d.]*(ms|s|m|h)\b( \d+[sm]\b)?( ago)?|just now")
 
 
