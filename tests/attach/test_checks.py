@@ -167,8 +167,8 @@ def create_on_broker(wire):
         assert response["ok"], response
         return response
 
-    def add(queue, **options):
-        return call("PUSH", queue=queue, data={}, maxAttempts=1, durable=True, timestamp=now - 25 * HOUR, **options)["id"]
+    def add(queue, age=25 * HOUR, **options):
+        return call("PUSH", queue=queue, data={}, maxAttempts=1, durable=True, timestamp=now - age, **options)["id"]
 
     def finish(queue, command="ACK"):
         pulled = call("PULL", queue=queue, owner="test", lockTtl=HOUR)
@@ -178,7 +178,8 @@ def create_on_broker(wire):
     for queue in ("moving", "rateLimited"):
         add(queue, removeOnComplete=True)
         finish(queue)
-    add("blockedId", jobId="parent", dependsOn=[add("blockedId")])
+    # Every 10s, bunqueue deletes the parents that have waited for an hour.
+    add("blockedId", age=HOUR // 2, jobId="parent", dependsOn=[add("blockedId")])
     finish("blockedId", "FAIL")
     for queue in ("overdue", "ignored", "paused", "moving", "rateLimited"):
         add(queue, uniqueKey="x", delay=HOUR)
