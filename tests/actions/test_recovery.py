@@ -135,3 +135,18 @@ def test_a_replaced_add_names_the_job_that_will_run(place) -> None:
         same(place.ask("replayAddsPreview", adds={"seqs": [1]})["total"], 0)
     else:
         contains(onceoverd("replay", place.server.url, "--queue", "mail", "--not-run", "--yes")[2], "has no add log")
+
+
+def test_a_repeat_supersedes_although_a_later_copy_fails(broker: Broker) -> None:
+    with broker.connect() as wire:
+        def push(version: int) -> str:
+            return wire.call("PUSH", queue="mail", data={"v": version}, uniqueKey="k", maxAttempts=1)["id"]
+
+        first = push(1)
+        wire.call("PULL", queue="mail")
+        push(2)
+        push(1)
+        wire.call("ACK", id=first)
+        push(1)
+        wire.call("FAIL", id=wire.call("PULL", queue="mail")["job"]["id"])
+    same(statuses(broker), ["completed", "superseded", "failed", "failed"])

@@ -269,14 +269,15 @@ fn conclude(cases: &mut [Case<'_>], coverage: Coverage) {
             set_status(&mut cases[index], owner, newer, coverage);
         }
         for &(_, index) in same_age {
-            let Case { identity, verdict, is_repeated, .. } = cases[index];
+            let Case { identity, verdict, is_repeated, owner, .. } = cases[index];
+            // The repeated job counts even if a later job with the same payload has failed.
+            let repeated = owner.filter(|_| is_repeated == Some(true)).and_then(|owner| job_of(cases[owner].entry));
             let status = verdict.work.map(|work| work.status);
             for name in identity.names() {
                 let newer = by_name.entry(name).or_default();
-                if status.is_some_and(AddStatus::supersedes) {
-                    let slot =
-                        if verdict.status == AddStatus::Repeated { &mut newer.repeated } else { &mut newer.work };
-                    *slot = verdict.work;
+                newer.repeated = repeated.filter(|work| work.status.supersedes()).or(newer.repeated);
+                if verdict.status != AddStatus::Repeated && status.is_some_and(AddStatus::supersedes) {
+                    newer.work = verdict.work;
                 }
                 newer.may_have_run |= status.map_or(is_repeated != Some(false), |status| status == AddStatus::Unknown);
             }
