@@ -60,6 +60,8 @@ pub struct Found {
     adds: Span,
     drops: Span,
     newest_job_at: Option<i64>,
+    /// When the waiting jobs were added. With `lifo`, the oldest is at neither end of the list.
+    waiting: Span,
     /// Why there may be more copies.
     pub partial: Option<String>,
     /// Whether completed jobs have custom IDs, but nothing shows whether they drop adds.
@@ -88,6 +90,11 @@ impl Patterns {
             self.adds.record_name(name, job.added_at);
         }
         self.repeats.record_job(job);
+        if matches!(job.state, JobState::Waiting | JobState::Prioritized)
+            && let Some(at) = job.added_at
+        {
+            self.found.waiting.include(at);
+        }
         self.found.newest_job_at = self.found.newest_job_at.max(job.added_at);
         if let Some(run) = EndedRun::failures_of(job, now) {
             self.record_run(run);

@@ -78,7 +78,8 @@ fn stuck(facts: &Facts<'_>, health: QueueHealth, mut fix: String) -> Option<Find
 
 fn long_pause(facts: &Facts<'_>) -> Option<Finding> {
     let queue = facts.queue;
-    let since = Some(queue.ready_since(facts.now)?).max(queue.timing.moved_at)?;
+    let ready_since = queue.ready_since(facts.now)?.min(facts.found.waiting.began_at.unwrap_or(i64::MAX));
+    let since = Some(ready_since).max(queue.timing.moved_at)?;
     let count = queue.ready(facts.now);
     let mut problem = format!(
         "The queue is paused, and has kept {} waiting for up to {}.",
