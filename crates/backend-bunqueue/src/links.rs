@@ -32,8 +32,8 @@ pub struct LinkCache {
 
 impl Client {
     pub async fn job_links(&self, jobs: &[Job], actions: &[JobAction]) -> Result<Vec<JobLinks>, Error> {
-        // Onceover's `Clean` keeps a completed job whose result a waiting parent needs.
-        let keeps_results = actions == [JobAction::Clean] && self.kind() == ServerKind::Onceover;
+        // `Clean` keeps a completed job that a waiting parent depends on. Onceover does so only if the parent needs its result.
+        let keeps_results = actions == [JobAction::Clean];
         let can_be_awaited = |job: &Job| job.state != JobState::Completed || keeps_results;
         // bunqueue's waiting parents wait again for a completed job that is retried.
         let is_retry = actions.contains(&JobAction::Change(JobChange::Retry));
@@ -67,7 +67,7 @@ impl Client {
                 .extend((job.links.repeats && job.state.is_unfinished()).then_some(Consequence::EndsSeries));
             let is_awaited = match awaited.get(&job.id) {
                 Some(parents) if job.state == JobState::Completed => {
-                    keeps_results && self.has_result_for(job, parents).await?
+                    keeps_results && (self.kind() == ServerKind::Bunqueue || self.has_result_for(job, parents).await?)
                 }
                 parents => parents.is_some(),
             };

@@ -49,7 +49,7 @@ pub enum Consequence {
     WithdrawsResult,
     /// A retry makes the job a dependency of a parent that has stopped waiting for its children.
     #[strum(
-        to_string = "The job's parent no longer waits for it. After the retry, the parent fails if it finishes before this job does."
+        to_string = "The job's parent no longer waits for it, or can start without it. After the retry, the parent fails if it finishes before this job does."
     )]
     MayFailParent,
     /// A promoted job keeps a key whose adds rely on `replace`.

@@ -1,7 +1,7 @@
 //! Reads what the retry of a child does to its parent and the parent's ancestors.
 
 use crate::layout::fields::{self, Selection};
-use crate::layout::job_key;
+use crate::layout::{children, job_key};
 use crate::transport::budget::BATCH_SIZE;
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::Keyspace;
@@ -9,6 +9,7 @@ use crate::transport::servers::Servers;
 use crate::transport::value::{is_present, list, number, text};
 use onceover_backend::{Consequence, Error, Job, JobLinks, JobState, QueueName, WaitingParent};
 use redis::{Pipeline, Value};
+use std::collections::HashMap;
 
 /// Ends the walk up a flow whose links form a cycle.
 const DEPTH_MAX: usize = 100;
@@ -60,20 +61,38 @@ pub async fn read_retry_consequences(
         commands.cmd("HMGET").arg(&parent.hash).arg(&["timestamp", "finishedOn"]);
         commands.cmd("HEXISTS").arg(format!("{}:{outcomes}", parent.hash)).arg(keyspace.key(&job.id));
         commands.cmd("ZSCORE").arg(Keyspace::from(&parent.queue).key("waiting-children")).arg(&parent.id);
-        children.push((job, links));
+        children.push((job, parent, links));
     }
-    for ((job, links), responses) in children.into_iter().zip(query_if_any(conn, &commands).await?.chunks(3)) {
+    let mut starts_early: HashMap<&str, bool> = HashMap::new();
+    for ((job, parent, links), responses) in children.into_iter().zip(query_if_any(conn, &commands).await?.chunks(3)) {
         if !is_unfinished(&responses[0]) || number(&responses[1]) == Some(0) {
             continue;
         }
         if job.state == JobState::Completed {
             links.consequences.push(Consequence::WithdrawsResult);
         }
-        if !is_present(&responses[2]) {
+        let is_waiting = is_present(&responses[2]);
+        let mut may_start = starts_early.get(parent.hash.as_str()).copied();
+        if is_waiting && may_start.is_none() {
+            may_start = Some(can_start_early(conn, parent).await?);
+            starts_early.insert(&parent.hash, may_start == Some(true));
+        }
+        if !is_waiting || may_start == Some(true) {
             links.consequences.push(Consequence::MayFailParent);
         }
     }
     Ok(())
+}
+
+/// Returns whether one of a parent's first unfinished children has `continueParentOnFailure`, which starts the parent if that child fails.
+async fn can_start_early(conn: &Connection, parent: &Parent) -> Result<bool, Error> {
+    let (links, _) = children::read_links(conn, &parent.hash, BATCH_SIZE).await?;
+    let mut commands = Pipeline::new();
+    for link in links.iter().filter(|link| link.is_pending == Some(true)) {
+        commands.cmd("HMGET").arg(&link.name).arg("parent");
+    }
+    let continues = |json: String| json.parse::<serde_json::Value>().is_ok_and(|parent| parent["cpof"] == true);
+    Ok(query_if_any(conn, &commands).await?.iter().flat_map(list).filter_map(text).any(continues))
 }
 
 /// Interprets a job's `timestamp` and `finishedOn`.
