@@ -78,6 +78,8 @@ it('a letter asks whether to retry, Enter does it, and the focus is back in the 
   const { user } = await open();
   const table = screen.getByTestId('jobs.table');
   table.focus();
+  // The list remembers the current row of an earlier test.
+  await user.keyboard('{ArrowDown}');
   // An item that was opened by keyboard takes the focus; one that is opened for a question does not.
   await user.keyboard('{Enter}');
   await waitFor(() => expect(screen.getByTestId('jobs.drawer').contains(document.activeElement)).toBe(true));
