@@ -59,6 +59,7 @@ RULES = [
      f"{RUST} cli http one-server browser redis-server sentences reasons conformance attach-checks attach-verdicts previews agreement check"),
     ("src-tauri/src/*", f"{RUST} window desktop ends maintenance install"),
 
+    ("packaging/npm/src/hook/*", "types npm frameworks"),
     ("packaging/npm/src/*", "types npm"),
     ("packaging/python/*", "types wheel"),
     ("examples/*", "types npm-package wheel compose"),

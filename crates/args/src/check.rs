@@ -45,24 +45,7 @@ pub(crate) struct CheckArgs {
 
 impl CheckArgs {
     pub fn options(&self) -> Result<CheckOptions> {
-        let mut ignored = Vec::new();
-        for text in self.ignore.iter().flat_map(|list| list.split(',')) {
-            let (code, queue) = match text.split_once(':') {
-                Some((code, queue)) => (code, Some(queue.trim().to_owned())),
-                None => (text, None),
-            };
-            let code = code.trim().to_lowercase().replace('_', "-");
-            match code.parse::<Code>().ok() {
-                Some(code) if queue.as_deref() != Some("") => ignored.push((code, queue)),
-                _ => {
-                    return Err(format!(
-                        "--ignore must be CODE or CODE:QUEUE. The codes are {}.",
-                        Code::NAMES.join(", ")
-                    )
-                    .into());
-                }
-            }
-        }
+        let ignored = parse_ignored(&self.ignore)?;
         let max_wait_ms = parse_max_wait(self.max_wait.as_deref())?;
         Ok(CheckOptions {
             queues: self.queue.clone(),
@@ -74,4 +57,24 @@ impl CheckArgs {
             json: self.server.json,
         })
     }
+}
+
+pub(crate) fn parse_ignored(lists: &[String]) -> Result<Vec<(Code, Option<String>)>> {
+    let mut ignored = Vec::new();
+    for text in lists.iter().flat_map(|list| list.split(',')) {
+        let (code, queue) = match text.split_once(':') {
+            Some((code, queue)) => (code, Some(queue.trim().to_owned())),
+            None => (text, None),
+        };
+        let code = code.trim().to_lowercase().replace('_', "-");
+        match code.parse::<Code>().ok() {
+            Some(code) if queue.as_deref() != Some("") => ignored.push((code, queue)),
+            _ => {
+                return Err(
+                    format!("--ignore must be CODE or CODE:QUEUE. The codes are {}.", Code::NAMES.join(", ")).into()
+                );
+            }
+        }
+    }
+    Ok(ignored)
 }

@@ -5,6 +5,7 @@ use crate::broker::{ArgExt, BrokerFlags, ENVIRONMENT_HELP, Location, default_htt
 use crate::client::{self, ClientCommand, Request};
 use crate::health::{self, HealthCheck};
 use crate::maintenance::{self, EXIT_CODES_HELP, MaintenanceCommand, SELECTION_HELP};
+use crate::run::{self, RunArgs, RunOptions};
 use crate::server::with_default_password;
 use crate::tls::{self, TlsArgs};
 use crate::{Env, Exit, Result, environment, parser};
@@ -62,6 +63,7 @@ pub enum Action {
         config: Box<BrokerConfig>,
     },
     Client(Box<Request>),
+    Run(Box<RunOptions>),
     Activity(Box<ActivityOptions>),
     /// Writes the man pages and shell completions into a folder.
     Generate(PathBuf),
@@ -122,6 +124,9 @@ enum Command {
         #[command(flatten)]
         tls: TlsArgs,
     },
+    /// Run a program against the local broker, and record which line made each add
+    #[command(after_help = run::HELP, override_usage = "onceoverd run [OPTIONS] -- <COMMAND>...")]
+    Run(RunArgs),
     /// Check the health of a broker
     Health {
         #[command(flatten)]
@@ -219,6 +224,7 @@ pub fn parse(args: Vec<String>, env: Env) -> Result<Action, Exit> {
                 ignored: ignored.len(),
             })),
             Command::Client(command) => Ok(Action::Client(Box::new(client::resolve(command, env)?))),
+            Command::Run(args) => Ok(Action::Run(Box::new(args.resolve(env)?))),
             Command::Activity(args) => Ok(Action::Activity(Box::new(args.resolve(env)?))),
             Command::Maintenance(command) => {
                 let (command, ServeFlags { broker, ui_host, .. }) = command.resolve(env)?;

@@ -20,6 +20,7 @@ mod maintenance;
 mod parser;
 pub mod queue;
 mod recover;
+pub mod run;
 mod server;
 mod tls;
 

@@ -99,6 +99,10 @@ pub fn client_label(client: String, connection_name: Option<&str>) -> String {
 
 /// Derives the remaining fields of a recorded add. `error` is what the script returned instead of a job ID.
 pub fn complete(mut add: Add, name: Option<Content>, has_children: bool, error: Option<&str>) -> Add {
+    if add.trace.client_error().is_some() {
+        let explanation = error.map(str::to_owned);
+        return Add { explanation, requested_id: add.unused_id.clone(), name: name.map(label), options: None, ..add };
+    }
     let schedule = add.job.as_deref().and_then(schedule);
     let options = add.options.as_ref().and_then(|options| options.text()?.parse().ok()).filter(Value::is_object);
     let has_request = options.is_some() && name.as_ref().is_some_and(Content::is_loaded);

@@ -3,6 +3,9 @@
 use crate::record::JobEnd;
 use crate::{Content, Dedup, JobState, System};
 use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+
+pub use onceover_engine::model::call_site::{CallSite, Caller};
 
 /// What an add found, and what has happened since. Anything that the server does not record is `None` or empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,6 +51,23 @@ pub struct AddTrace {
     /// If the add was sent together with a flow: its position in that request, from 1, and the request's number of adds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub batch: Option<(u32, u32)>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub call_site: Option<Arc<CallSite>>,
+}
+
+impl AddTrace {
+    pub fn callers(&self) -> &[Caller] {
+        self.call_site.as_ref().map_or(&[], |site| &site.callers)
+    }
+
+    pub fn first_callers(&self) -> &[Caller] {
+        self.call_site.as_ref().map_or(&[], |site| &site.first_callers)
+    }
+
+    /// Returns the error that the library threw instead of sending the add.
+    pub fn client_error(&self) -> Option<&str> {
+        self.call_site.as_ref()?.error.as_deref()
+    }
 }
 
 /// A job whose custom ID the queue's counter has reached. The library stores the new job in its place, without a check.

@@ -68,7 +68,8 @@ impl Signals {
 
 /// Returns whether SIGHUP is ignored, as under `nohup`. Installing a handler would undo that. Detectable only on Linux.
 #[cfg(unix)]
-fn outlives_terminal() -> bool {
+#[must_use]
+pub fn outlives_terminal() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
     // A bit for each signal; SIGHUP is the first.

@@ -6,6 +6,7 @@ use jiff::tz::TimeZone;
 use onceover_actions::queue_name;
 use onceover_backend::record::JobEnd;
 use onceover_backend::status::AddStatus;
+use onceover_backend::trace::Caller;
 use onceover_backend::{Add, AddsMode, Backend, Capability, Content, Decision, Error, ErrorKind, System};
 use onceover_terminal::{self as terminal, Style, Text};
 use onceover_views::text::decision::{advice, full_sentence};
@@ -51,6 +52,10 @@ struct Line<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     existing_data: Option<&'a RawValue>,
     client: Option<&'a str>,
+    #[serde(skip_serializing_if = "<[Caller]>::is_empty")]
+    callers: &'a [Caller],
+    #[serde(skip_serializing_if = "<[Caller]>::is_empty")]
+    first_callers: &'a [Caller],
     why: &'a str,
     /// Whether the add is a late duplicate. Absent if it is not, and null if the server's events cannot tell.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -217,6 +222,8 @@ fn print_json(add: &Add, why: &str) {
         options: raw_json(add.options.as_ref()),
         existing_data: raw_json(add.existing_data.as_ref()),
         client: add.client.as_deref(),
+        callers: add.trace.callers(),
+        first_callers: add.trace.first_callers(),
         why,
         late: (add.is_late() != Some(false)).then(|| add.is_late().into()),
         advice: advice(add),

@@ -18,6 +18,7 @@ mod recorder;
 mod recover;
 mod release;
 mod rule;
+pub mod run;
 mod search;
 mod why;
 mod workers;

@@ -46,6 +46,7 @@ fn main() -> ExitCode {
     let env = |name: &str| std::env::var(name).ok();
     let code = match onceover_args::arguments().and_then(|args| daemon::parse(args, &env)) {
         Ok(Action::Client(request)) => onceover_cli::run(*request),
+        Ok(Action::Run(options)) => onceover_cli::run::program(&options),
         Ok(Action::Activity(options)) => onceover_cli::activity::list(&options),
         Ok(Action::Health(check)) => check_health(check),
         Ok(Action::Generate(folder)) => match onceover_cli::generate(&folder) {

@@ -282,6 +282,14 @@ fn generate() -> BTreeMap<String, String> {
     TYPES.iter().map(|(name, generate)| (format!("{name}.ts"), generate(&config).unwrap())).collect()
 }
 
+/// One stack frame.
+#[derive(ts_rs::TS)]
+#[allow(dead_code)]
+pub struct Caller {
+    file: String,
+    line: u32,
+}
+
 #[test]
 fn committed_bindings_are_up_to_date() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../ui/src/bindings");

@@ -7,6 +7,7 @@
 //! panic, nesting is limited, and memory use is proportional to the bytes received.
 
 pub mod address_class;
+pub mod call_site;
 pub mod canonical;
 pub mod decode;
 pub mod encode;

@@ -3,6 +3,7 @@
 //! These types pass between this crate and a connection. They have no logic apart from error messages.
 
 use onceover_engine::api::command::Command;
+use onceover_engine::model::call_site::CallSite;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::fmt;
@@ -199,6 +200,8 @@ pub struct RejectedAdd {
     /// The deduplication key.
     pub key: Option<String>,
     pub custom_id: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub call_site: Option<Arc<CallSite>>,
 }
 
 impl DecodeError {

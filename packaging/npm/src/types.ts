@@ -264,6 +264,10 @@ export interface LoggedAdd extends Decision {
   late?: boolean;
   /** Which options would have changed the decision, and at what cost. */
   advice?: string;
+  /** The lines that made the add, innermost first, if its program ran under `onceover run`. */
+  callers?: { file: string; line: number }[];
+  /** For a duplicate, the lines that added the existing job. */
+  firstCallers?: { file: string; line: number }[];
   /** The size of the payload. bunqueue only, as are the remaining fields. */
   dataBytes?: number | null;
   /** Why the add was invalid. */

@@ -15,6 +15,11 @@ class UnusedFault(TypedDict):
     count: int
 
 
+class Caller(TypedDict):
+    file: str
+    line: int
+
+
 class _OptionalAddFields(TypedDict, total=False):
     data: Any
     dataBytes: int | None
@@ -23,6 +28,8 @@ class _OptionalAddFields(TypedDict, total=False):
     ownerState: str
     late: bool
     advice: str
+    callers: list[Caller]
+    firstCallers: list[Caller]
     fault: Fault
     ignored: list[str]
     error: str

@@ -30,6 +30,7 @@
   import AddFacts from './AddFacts.svelte';
   import AddPayload from './AddPayload.svelte';
   import AddWarnings from './AddWarnings.svelte';
+  import Callers from './Callers.svelte';
   import { outcomeOf, toneOf } from './decision';
 
   let { seq, onclose }: { seq: number; onclose: () => void } = $props();
@@ -114,6 +115,15 @@
       can={add.can}
       isHighlighted={!!row.work?.isMissing}
     />
+    {#if add.callers || add.firstCallers}
+      <section class="story-section">
+        <div class="story-head"><h3>Source lines</h3></div>
+        <dl class="facts-list">
+          <Callers label="This add" callers={add.callers} testid="adds.callers" />
+          <Callers label="The first" callers={add.firstCallers} testid="adds.firstCallers" />
+        </dl>
+      </section>
+    {/if}
     {#if add.output}
       {@const what = row.status === 'failed' ? 'error' : 'result'}
       <section class="story-section">

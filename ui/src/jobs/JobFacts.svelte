@@ -1,5 +1,6 @@
 <!-- @component The facts about a job: its worker, times, options and key. -->
 <script lang="ts">
+  import Callers from '../adds/Callers.svelte';
   import type { JobDetail } from '../bindings/JobDetail';
   import Ident from '../components/Ident.svelte';
   import Moment from '../components/Moment.svelte';
@@ -47,6 +48,7 @@
     <dd><Ident text={row.key.key} max={34} /></dd>{/if}
   {#each job.times as time (time.label)}<dt>{capitalized(time.label)}</dt>
     <dd><Moment at={time.at} log /></dd>{/each}
+  <Callers label="Added by" callers={job.callers} testid="jobs.callers" />
   <dt>Attempts</dt>
   <dd data-testid="jobs.attempts">
     {row.attemptsUnknown ? 'unknown' : row.attemptsMade}{row.attemptsMax === null || row.attemptsMade > row.attemptsMax

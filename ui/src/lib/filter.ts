@@ -123,6 +123,7 @@ export const ADDS_FIELDS: FilterField[] = [
   { name: 'time', hint: '>=2026-12-24T03:00:00Z' },
   { name: 'size', hint: '>1000 bytes' },
   { name: 'latency', hint: '>10ms' },
+  { name: 'caller', hint: 'webhook.ts:41' },
   { name: 'replay', hint: 'original add number' },
   { name: 'late', hint: 'arrived after its job started', values: ['true', 'false', 'unknown'] },
   {

@@ -12,6 +12,7 @@ mod queue;
 mod repeats;
 mod runs;
 mod streaks;
+pub mod thrown;
 
 pub use judge::{Facts, Judgment, Weight, judge, rejected_adds, served_queues};
 pub use keys::{FAR_FUTURE_MS, is_notable};
@@ -28,6 +29,7 @@ use onceover_views::rows::finding::{Code, Finding, NextStep, Span};
 use onceover_views::text::words::{code, plural};
 use repeats::Repeats;
 use streaks::Streaks;
+use thrown::ThrownAdds;
 
 /// The runs that are kept from the adds of one queue, and from its jobs.
 const RUNS_MAX: usize = 20_000;
@@ -37,6 +39,7 @@ const RUNS_MAX: usize = 20_000;
 pub struct Patterns {
     /// Set this if the queue has recent adds that were not supplied.
     pub lacks_adds: bool,
+    pub thrown: ThrownAdds,
     adds: AddPatterns,
     edits: LateEdits,
     repeats: Repeats,
@@ -118,6 +121,7 @@ impl Patterns {
         }
         if now.saturating_sub(add.at) <= EVIDENCE_MS && add.schedule.is_none() && add.fault.is_none() {
             self.adds.record(add);
+            self.thrown.record(add);
             self.streaks.record(add);
             self.repeats.record_add(add);
         }
@@ -145,6 +149,7 @@ impl Patterns {
             found.findings.extend(self.repeats.finish(backend, &name, sets, is_partial).await?);
             found.findings.extend(self.edits.finish(self.lacks_adds));
             found.findings.extend(far_jobs);
+            found.findings.extend(self.thrown.finish(self.lacks_adds));
             found.streaks = self.streaks.finish(backend, &name).await?;
             found.parents =
                 parents::read(backend, queue, found.history.completed_at.max(queue.timing.completed_at), now).await?;

@@ -93,6 +93,8 @@ impl RecentAdds {
             count: add.count,
             job: add.job.clone(),
             why: recent_sentence(add, index == 0),
+            callers: add.trace.callers().to_vec(),
+            first_callers: add.trace.first_callers().to_vec(),
         };
         Some(self.rows.as_ref()?.iter().enumerate().map(summary).collect())
     }

@@ -22,6 +22,10 @@ pub struct RedisSummary {
     extra_port: Option<u64>,
     /// Why the lists are incomplete.
     pub error: Option<String>,
+    /// The number of the newest add. `None` for a broker that does not record callers.
+    pub newest_add: Option<u64>,
+    /// The number of the newest connection. Redis clients use up numbers too.
+    pub newest_connection: u64,
 }
 
 impl RedisSummary {
@@ -58,6 +62,8 @@ impl Client {
             has_data: summary["hasData"] == true,
             extra_port: summary["port"].as_u64(),
             error: parse::string(&summary["error"]),
+            newest_add: summary["newestAdd"].as_u64(),
+            newest_connection: summary["newestConnection"].as_u64().unwrap_or(0),
         }))
     }
 }

@@ -240,9 +240,9 @@ impl AddEntry {
             LoggedAdd::Decided(record) => add_bytes(&record.add),
             LoggedAdd::Scripted(add) => add.bytes(),
             LoggedAdd::Invalid(rejected) => {
-                let RejectedAdd { queue, name, key, custom_id } = &rejected.add;
+                let RejectedAdd { queue, name, key, custom_id, call_site } = &rejected.add;
                 let texts = [queue, name, key, custom_id].map(|text| text.as_ref().map_or(0, String::len));
-                texts.iter().sum::<usize>() + rejected.text.len()
+                texts.iter().sum::<usize>() + rejected.text.len() + call_site.as_ref().map_or(0, |site| site.bytes())
             }
         };
         ENTRY
@@ -263,7 +263,8 @@ fn add_bytes(add: &Add) -> usize {
     let long =
         add.notes.as_ref().map_or(0, |notes| notes.long_integers.iter().map(|long| long.digits.len() + 40).sum());
     let unknown: usize = add.unknown_options().iter().map(|path| path.len() + 24).sum();
-    spec.queue.len() + spec.name.len() + key + data + rare + long + unknown
+    let site = add.notes.as_ref().and_then(|notes| notes.call_site.as_ref()).map_or(0, |site| site.bytes());
+    spec.queue.len() + spec.name.len() + key + data + rare + long + unknown + site
 }
 
 /// A category to filter entries by. The log indexes each category, so that paging needs no scan.

@@ -8,7 +8,7 @@ use onceover_wire::request::RejectedAdd;
 
 fn add(log: &mut AddLog, at: i64, key: &str) -> u64 {
     let named = |text: &str| Some(text.to_owned());
-    let rejected = RejectedAdd { queue: named("q"), name: named("n"), key: named(key), custom_id: None };
+    let rejected = RejectedAdd { queue: named("q"), name: named("n"), key: named(key), ..RejectedAdd::default() };
     let entry = InvalidEntry { at: Timestamp(at), origin: Origin::Internal, text: String::new(), add: rejected };
     log.record(Timestamp(at), LoggedAdd::Invalid(Box::new(entry)), AddSource::App, 0)
 }

@@ -72,6 +72,7 @@ impl AddEntry {
         let runs = self.record.as_ref().map(|record| record.ended_runs(ready_at)).unwrap_or_default();
         AddTrace {
             is_late: self.is_late,
+            call_site: self.call_site().cloned(),
             status: self.status.clone(),
             late_edit_at: self.late_edit().map(|edit| edit.at),
             job: self.job.clone(),

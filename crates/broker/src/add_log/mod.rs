@@ -9,6 +9,7 @@ mod add_groups;
 mod add_log_loader;
 mod add_ring;
 pub(crate) mod add_trace;
+mod call_sites;
 mod flushes;
 pub mod job_edits;
 mod job_index;
@@ -299,7 +300,7 @@ impl AddLog {
         let (add, data_bytes) = with_truncated_data(add);
         // A schedule that skips a run has lost no change.
         let is_late = if matches!(source, AddSource::Broker) { Some(false) } else { is_late(&self.keyed, &add) };
-        let entry = AddEntry {
+        let mut entry = AddEntry {
             seq: self.newest_seq,
             add,
             source,
@@ -313,6 +314,9 @@ impl AddLog {
             saved: Saved::Never,
             weight: 0,
         };
+        if entry.call_site().is_some() {
+            self.link_first_callers(&mut entry);
+        }
         self.ring_of(&entry).push(entry);
         self.evict();
         self.newest_seq
@@ -368,10 +372,11 @@ impl AddLog {
         self.keyed.last_evicted_scripted.max(self.plain.last_evicted_scripted)
     }
 
-    /// Removes the adds of one Redis database, or of all.
+    /// Removes the adds of one Redis database, or of all. An add that threw in its client names no job, so it is kept.
     pub(crate) fn remove_database(&mut self, database: Option<u8>) {
         self.remove(&|entry| {
             entry.scripted().is_some_and(|add| database.is_none_or(|database| add.database == database))
+                && entry.call_site().is_none_or(|site| site.error.is_none())
         });
     }
 

@@ -6,6 +6,7 @@ use arcstr::ArcStr;
 use onceover_backend::record::Flush;
 use onceover_backend::trace::{Expiry, Library, OverwrittenJob, PreviousJob};
 use onceover_backend::{Add, Content, Decision, JobState, QueueName, QueueSystem, scripted};
+use onceover_engine::model::call_site::CallSite;
 use onceover_engine::model::fault::Fault;
 use onceover_engine::model::history::JobOutcome;
 use onceover_engine::model::ids::ConnId;
@@ -133,6 +134,8 @@ pub struct CommonFields {
     /// The entry that this add replays.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replay_of: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub call_site: Option<Arc<CallSite>>,
 }
 
 impl Deref for ScriptedAdd {
@@ -223,6 +226,7 @@ impl ScriptedAdd {
             share(&mut common.name, &earlier.name);
             share(&mut common.existing_data, &earlier.existing_data);
             share(&mut common.connection_name, &earlier.connection_name);
+            share(&mut common.call_site, &earlier.call_site);
         }
     }
 
@@ -248,6 +252,7 @@ impl ScriptedAdd {
             .map(|value| value.known_text().len());
         let options = self.options.iter().chain(&self.existing_options).map(|options| options.len());
         self.queue.len()
+            + self.call_site.as_ref().map_or(0, |site| site.bytes())
             + texts.chain(values).chain(options).chain(self.previous.as_ref().map(|job| job.id.len())).sum::<usize>()
     }
 }

@@ -69,7 +69,7 @@ impl<S: Storage> Core<S> {
     pub(super) fn record_adds(&mut self, now: Timestamp, turn: &mut Turn) {
         let (released, adds) = (Instant::now(), turn.adds.drain(..));
         let mut attempts = turn.attempts.drain(..).peekable();
-        for (index, NewEntry { add, read_at }) in adds.enumerate() {
+        for (index, NewEntry { mut add, read_at }) in adds.enumerate() {
             while let Some(event) = attempts.next_if(|event| event.adds_before <= index) {
                 self.record_attempt(event);
             }
@@ -78,6 +78,9 @@ impl<S: Storage> Core<S> {
                 LoggedAdd::Invalid(rejected) => rejected.origin,
                 LoggedAdd::Scripted(_) => Origin::Internal,
             };
+            if let LoggedAdd::Invalid(rejected) = add {
+                add = rejected.into_logged();
+            }
             self.count_add(&add);
             let source = match origin {
                 Origin::Client { conn, .. } => match self.conns.client(conn) {
@@ -107,7 +110,9 @@ impl<S: Storage> Core<S> {
     fn count_add(&mut self, add: &LoggedAdd) {
         let (tally, decision) = match add {
             LoggedAdd::Decided(record) => (self.history.of(&record.add.spec.queue), record.decision.code),
-            LoggedAdd::Scripted(_) => return,
+            LoggedAdd::Scripted(add) => {
+                return self.history.count_scripted_add(&add.queue, DecisionCode::RejectedInvalid);
+            }
             // An invalid add may name a queue that does not exist.
             LoggedAdd::Invalid(rejected) => match rejected.add.queue.as_deref() {
                 Some(queue) if self.engine.lists_queue(queue) => {

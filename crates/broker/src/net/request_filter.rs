@@ -184,7 +184,9 @@ fn reject_undecoded(error: DecodeError, payload: &[u8]) -> CoreRequest {
         DecodeErrorKind::Unknown => "unknown command",
         DecodeErrorKind::Invalid => "invalid field",
     };
-    let problem = Some(problem(label, &format!("{error}."), payload));
+    // The report of an add that threw in its client is not a protocol error.
+    let client_error = error.add.as_ref().and_then(|add| add.call_site.as_ref()?.error.as_ref());
+    let problem = client_error.is_none().then(|| problem(label, &format!("{error}."), payload));
     CoreRequest::Reject(Box::new(RejectedFrame { text: error.text, add: error.add, problem }))
 }
 

@@ -143,6 +143,13 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
         "status": entry.status.as_ref().map(|report| report.status),
         "trace": entry.trace(),
     });
+    if let Some(site) = entry.call_site() {
+        for (name, callers) in [("callers", &site.callers), ("firstCallers", &site.first_callers)] {
+            if !callers.is_empty() {
+                row[name] = json!(callers);
+            }
+        }
+    }
     if entry.is_late == Some(true) {
         row["late"] = true.into();
     }

@@ -118,6 +118,7 @@ pub(crate) fn summary(core: &CoreView<'_>, with_job_ids: bool) -> Value {
     json!({
         "queues": queues, "jobIds": job_ids, "hasData": has_data, "shared": is_port_shared.get(), "port": extra_port.get(),
         "scheduleHashes": schedule_hashes, "error": error,
+        "newestAdd": core.add_log.newest_seq(), "newestConnection": core.connections.newest().map(|client| client.conn.0),
     })
 }
 

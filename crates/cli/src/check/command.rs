@@ -1,6 +1,7 @@
 //! `onceoverd check`: prints what is wrong on a server, most serious first.
 
 use super::STUCK;
+use super::lines;
 use super::report::{self, Report};
 use crate::FAILURE;
 use onceover_actions::patterns::Weight;
@@ -41,6 +42,7 @@ fn print_rows(report: &Report) {
     for row in report.current_rows() {
         terminal::print(Text::styled(if row.finding.is_error { Style::Bad } else { Style::Warning }, row.heading()));
         terminal::print_wrapped(row.problem(report.now));
+        lines::describe(&row.sites).into_iter().for_each(terminal::print);
         terminal::print_wrapped(&row.finding.fix);
         if let Some(command) = &row.command {
             terminal::print(format!("  {command}"));
@@ -62,6 +64,7 @@ pub fn as_text(report: &Report) -> String {
     lines.extend(report.notes.iter().map(|(_, text)| text.clone()));
     for row in report.current_rows() {
         lines.push(format!("{}. {} {}", row.heading(), row.problem(report.now), row.finding.fix));
+        lines.extend(lines::describe(&row.sites));
         lines.extend(row.command.iter().map(|command| format!("  {command}")));
     }
     lines.extend(report.dormant_line());

@@ -1,6 +1,7 @@
 //! `onceoverd check`, and the exit code of `keys --check` and `queues --check`. Missing evidence never counts as health.
 
 pub mod command;
+pub mod lines;
 pub mod report;
 mod rows;
 mod selection;
@@ -12,7 +13,7 @@ use onceover_terminal as terminal;
 use onceover_views::text::words::code;
 
 /// The exit code if anything is stuck.
-const STUCK: u8 = 3;
+pub const STUCK: u8 = 3;
 
 /// What a check found in the rows that it read.
 #[derive(Clone, Copy)]

@@ -1,8 +1,10 @@
 //! Reads a server for `onceoverd check` and its MCP tool.
 
+use super::lines::Lines;
 use super::rows::Row;
 use super::selection::{is_ignored, is_selected, matches, single_queue};
 use crate::listing::Listing;
+use crate::run::scope::Scope;
 use crate::{progress, queues, search};
 use onceover_actions::patterns::copies::Limits;
 use onceover_actions::patterns::{self, Facts, Found, Patterns, Weight};
@@ -110,6 +112,8 @@ struct Checker<'a> {
     keys: BTreeMap<QueueName, Vec<Key>>,
     patterns: BTreeMap<QueueName, Patterns>,
     report: Report,
+    lines: Lines,
+    scope: Option<&'a mut Scope>,
 }
 
 /// Checks everything, or as much as the `deadline` allows.
@@ -118,6 +122,17 @@ pub async fn read(
     address: &ServerUrl,
     options: &CheckOptions,
     deadline: Option<Instant>,
+) -> Result<Report, Error> {
+    read_within(server, address, options, deadline, None).await
+}
+
+/// With a `scope`, checks only the adds of one command, and keeps only the findings that those adds have a part in.
+pub async fn read_within(
+    server: &AllQueues,
+    address: &ServerUrl,
+    options: &CheckOptions,
+    deadline: Option<Instant>,
+    scope: Option<&mut Scope>,
 ) -> Result<Report, Error> {
     let now = server.now().await?;
     let mut checker = Checker {
@@ -130,6 +145,8 @@ pub async fn read(
         keys: BTreeMap::new(),
         patterns: BTreeMap::new(),
         report: Report { now, ..Report::default() },
+        lines: Lines::default(),
+        scope,
     };
     checker.read_queues().await?;
     checker.read_keys().await?;
@@ -137,8 +154,11 @@ pub async fn read(
     checker.read_schedules().await?;
     let served = patterns::served_queues(checker.queues.values());
     for queue in checker.select_queues() {
-        checker.check_queue(&queue, &served).await?;
+        if checker.scope.is_none() || checker.lines.has_queue(&queue.name) {
+            checker.check_queue(&queue, &served).await?;
+        }
     }
+    checker.check_missing_queues();
     checker.check_server().await?;
     progress("");
     if server.system() != System::Onceover && checker.report.queues > 0 {
@@ -149,6 +169,7 @@ pub async fn read(
         );
     }
     let mut report = checker.report;
+    report.rows.retain_mut(|row| checker.lines.attach(row) || checker.scope.is_none());
     report.rows.sort_by_key(|row| row.finding.rank(now));
     Ok(report)
 }
@@ -268,7 +289,16 @@ impl Checker<'_> {
                 Err(error) => return Err(error),
             };
             for add in &page.rows {
+                if self.scope.as_mut().is_some_and(|scope| !scope.admit(add)) {
+                    continue;
+                }
+                if self.scope.is_some() || add.trace.call_site.is_some() {
+                    self.lines.record(add);
+                }
                 self.patterns.entry(add.queue.clone()).or_default().record_add(add, self.now);
+            }
+            if self.scope.as_ref().is_some_and(|scope| scope.has_reached_start) {
+                break;
             }
             bytes += received;
             adds += page.rows.len() as u64;
@@ -317,6 +347,23 @@ impl Checker<'_> {
         queues.into_values().collect()
     }
 
+    /// An add that threw in its client does not create its queue.
+    fn check_missing_queues(&mut self) {
+        for (name, patterns) in std::mem::take(&mut self.patterns) {
+            if !is_selected(self.options, &name) {
+                continue;
+            }
+            let queue = Queue { name, ..Queue::default() };
+            for finding in patterns.thrown.finish(patterns.lacks_adds) {
+                if is_ignored(self.options, finding.code, &queue) {
+                    self.report.ignored_findings += 1;
+                } else {
+                    self.report.rows.push(Row::new(&queue.name, finding, &self.address));
+                }
+            }
+        }
+    }
+
     async fn check_server(&mut self) -> Result<(), Error> {
         let Some(rejection) = self.server.rejection().await? else { return Ok(()) };
         let mut finding = patterns::rejected_adds(&rejection);
@@ -324,7 +371,7 @@ impl Checker<'_> {
         if self.options.ignored.contains(&(finding.code, None)) {
             self.report.ignored_findings += 1;
         } else {
-            self.report.rows.push(Row { queue: None, finding, command: None });
+            self.report.rows.push(Row { queue: None, finding, command: None, sites: Vec::new() });
         }
         Ok(())
     }

@@ -1,28 +1,37 @@
 //! Formats the findings for `onceoverd check`.
 
 use onceover_backend::QueueName;
+use onceover_backend::trace::CallSite;
 use onceover_views::rows::finding::{Finding, NextStep, is_named};
 use onceover_views::text::queue_health::elapsed;
 use onceover_views::text::{shell, visible};
 use serde_json::{Value, json};
+use std::sync::Arc;
 
 pub struct Row {
     /// `None` for a finding about the server.
     pub queue: Option<QueueName>,
     pub finding: Finding,
     pub command: Option<String>,
+    /// The places that made the adds behind the finding, newest first.
+    pub sites: Vec<Arc<CallSite>>,
 }
 
 impl Row {
     /// `server` has the arguments that select the server in a command.
     pub fn new(queue: &QueueName, finding: Finding, server: &[String]) -> Row {
-        Row { command: command(&queue.to_string(), &finding, server), queue: Some(queue.clone()), finding }
+        Row {
+            command: command(&queue.to_string(), &finding, server),
+            queue: Some(queue.clone()),
+            finding,
+            sites: Vec::new(),
+        }
     }
 
     /// Scripts rely on these field names.
     pub fn to_json(&self) -> Value {
         let finding = &self.finding;
-        let row = json!({
+        let mut row = json!({
             "prefix": null,
             "queue": null,
             "category": finding.code.category(),
@@ -40,6 +49,12 @@ impl Row {
             "command": self.command,
             "ignore": self.ignore_flag(),
         });
+        if let Some(site) = self.sites.first() {
+            row["callers"] = json!(site.callers);
+            if !site.first_callers.is_empty() {
+                row["firstCallers"] = json!(site.first_callers);
+            }
+        }
         match &self.queue {
             Some(queue) => queue.in_json(row),
             None => row,

@@ -8,10 +8,12 @@ mod records;
 
 use crate::detect::is_shared_port;
 use crate::{Protocol, ServerUrl, broker_address};
+use onceover_backend::trace::CallSite;
 use onceover_backend::{
     AddsMode, Backend, BoxFuture, Capability, Error, ErrorKind, Guarded, Namesakes, Omission, QueueSystem, Result,
 };
 use onceover_backend_bunqueue::{BrokerBackend, Client, RedisSummary};
+use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::sync::Mutex;
@@ -73,6 +75,19 @@ impl AllQueues {
             databases: Arc::default(),
             ..self.clone()
         })
+    }
+
+    /// Returns what a broker reported when it was opened or refreshed.
+    pub fn broker_summary(&self) -> Option<&RedisSummary> {
+        self.redis.as_deref()
+    }
+
+    /// Logs an add that threw in its client. `fields` are those of a `PUSH`, which the broker rejects because of `site.error`.
+    pub async fn log_thrown_add(&self, mut fields: Map<String, Value>, site: &CallSite) -> Result<()> {
+        let (Some(client), Some(_)) = (&self.client, &site.error) else { return Ok(()) };
+        fields.insert("cmd".to_owned(), "PUSH".into());
+        fields.insert("callSite".to_owned(), json!(site).to_string().into());
+        client.connection().execute(fields.into()).await.map(drop)
     }
 
     pub fn has_server_changed(&self) -> bool {

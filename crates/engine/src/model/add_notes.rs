@@ -1,5 +1,6 @@
 //! What happened to an add before it reached the engine. The engine only passes it on to the add log.
 
+use crate::model::call_site::CallSite;
 use crate::model::fault::Fault;
 use crate::model::job_spec::Add;
 use serde::{Deserialize, Serialize};
@@ -27,6 +28,8 @@ pub struct AddNotes {
     /// Set for the first job of a chain, whose own options do not show that it belongs to a flow.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub starts_chain: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub call_site: Option<Arc<CallSite>>,
 }
 
 /// An integer of 2^53 or more, as it was written in JSON.

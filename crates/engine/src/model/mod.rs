@@ -1,6 +1,7 @@
 //! The data model: plain data types without the rules that change them.
 
 pub mod add_notes;
+pub mod call_site;
 pub(crate) mod clock_error;
 pub mod deduplication_rule;
 pub mod fault;

@@ -39,6 +39,7 @@ pub fn facts<'a>(
         is_late: entry.is_late,
         status: entry.status.as_ref().map(|report| report.status),
         client: || Some(entry.client_label()),
+        callers: entry.call_site().map_or(&[], |site| &site.callers),
         data: record.and_then(|record| record.add.data.as_deref()).map(|data| Data::Packed(data, budget)),
         data_bytes: Some(entry.data_bytes as u64),
         latency_us: Some(entry.took_us),

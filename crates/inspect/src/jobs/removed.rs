@@ -199,18 +199,19 @@ fn row(entry: &AddEntry, facts: &JobFacts<'_>) -> JobRow {
 /// Returns the details of the newest removed job with this ID, or of `removed:SEQ`.
 pub async fn detail(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiError> {
     let missing = job_not_found(&id);
-    let (job, row, spec, own_actions, snapshot) = read_core(broker, move |core| {
+    let (job, row, spec, own_actions, trace, snapshot) = read_core(broker, move |core| {
         let entry = find(core, &id)?;
         let row = row(entry, &facts(core, entry, None, None)?);
         let spec = entry.decided().map(|record| record.add.spec.clone());
-        let mut can = Vec::from_iter(onceover_actions::ui::flow_replay::status(&entry.trace()));
+        let trace = entry.trace();
+        let mut can = Vec::from_iter(onceover_actions::ui::flow_replay::status(&trace));
         if !can.is_empty() {
             can.push(ActionStatus::new(
                 Action::Replay,
                 Some("The job belongs to a flow. Replay the whole flow instead.".to_owned()),
             ));
         }
-        Some((entry.recorded_job()?, row, spec, can, Snapshot { revision: core.revision, now: core.now.0 }))
+        Some((entry.recorded_job()?, row, spec, can, trace, Snapshot { revision: core.revision, now: core.now.0 }))
     })
     .await?
     .ok_or(missing)?;
@@ -236,6 +237,7 @@ pub async fn detail(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiE
         }
     }
     let mut view = describe(opened, &snapshot);
+    view.callers = trace.callers().to_vec();
     if job.is_lost {
         // The job may have run during what looks like its last wait.
         view.life.retain(|span| span.to != job.removed_at);

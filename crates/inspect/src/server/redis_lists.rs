@@ -200,6 +200,12 @@ pub(crate) fn add_row(add: &Add) -> Value {
             "library",
             add.trace.library.filter(|library| library.system == onceover_backend::System::Bull).map(|_| "bull".into()),
         ),
+        ("callers", Some(add.trace.callers()).filter(|callers| !callers.is_empty()).map(|callers| json!(callers))),
+        (
+            "firstCallers",
+            Some(add.trace.first_callers()).filter(|callers| !callers.is_empty()).map(|callers| json!(callers)),
+        ),
+        ("customId", add.trace.client_error().and(add.requested_id.as_deref()).map(Value::from)),
         ("fault", add.fault.as_deref().map(Value::from)),
         ("payloadDiscarded", add.is_payload_discarded.then_some(Value::Bool(true))),
     ];

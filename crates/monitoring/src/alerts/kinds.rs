@@ -35,6 +35,7 @@ fn entry(kind: AlertKind) -> (&'static str, &'static str, Severity) {
         AlertKind::StoppedSchedules => ("Stopped schedules", "schedule", Severity::Error),
         AlertKind::LongWait => ("Long wait time", "job", Severity::Error),
         AlertKind::StuckQueue => ("Work held up", "", Severity::Error),
+        AlertKind::ThrownAdd => ("Adds that threw an error", "add", Severity::Error),
         AlertKind::MissingValue => ("Missing value", "key", Severity::Error),
         AlertKind::FailuresRise => ("High failure rate", "job", Severity::Warn),
         AlertKind::PostponedJobs => ("Endless debouncing", "job", Severity::Warn),

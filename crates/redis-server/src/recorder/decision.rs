@@ -245,6 +245,9 @@ fn describe(request: &Request<'_>, existing_data: Option<&[u8]>) -> ScriptedAdd 
     }
     add.job_timestamp = request.timestamp.and_then(NonZeroI64::new);
     add.has_children = request.has_children;
+    if let Some(json) = request.call_site {
+        add.call_site = onceover_wire::call_site::parse(json);
+    }
     add.has_long_id = request.numeric_id.is_some_and(|id| id.abs() >= ROUNDED_ID_MIN);
     if let Some(existing) = existing_data.filter(|existing| *existing != request.data).map(content)
         && !add.data.as_ref().is_some_and(|data| data.is_same_json(&existing))

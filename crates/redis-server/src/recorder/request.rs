@@ -1,6 +1,7 @@
 //! Recognizes the scripts that add jobs by their arguments.
 
 use onceover_keyspace::number::integer;
+use onceover_wire::call_site::ARGUMENT_PREFIX;
 use onceover_wire::msgpack::{Raw, Value};
 use std::borrow::Cow;
 
@@ -26,6 +27,8 @@ pub(super) struct Request<'a> {
     pub(super) timestamp: Option<i64>,
     /// Whether the job is a flow's parent.
     pub(super) has_children: bool,
+    /// The JSON that the hook of `onceoverd run` has appended to the arguments.
+    pub(super) call_site: Option<&'a [u8]>,
 }
 
 impl<'a> Request<'a> {
@@ -59,6 +62,7 @@ impl<'a> Request<'a> {
             options,
             timestamp: integer(timestamp).ok(),
             has_children: args.get(OWN_PARENT_POSITION).is_some_and(|flag| *flag == b"1"),
+            call_site: None,
         })
     }
 
@@ -87,7 +91,18 @@ impl<'a> Request<'a> {
             has_children |= is_parent_list(item);
         }
         has_children |= keys.iter().any(|key| is_parent_list(key));
-        Some(Request { prefix, custom_id, numeric_id, name, key, data, options, timestamp, has_children })
+        Some(Request {
+            prefix,
+            custom_id,
+            numeric_id,
+            name,
+            key,
+            data,
+            options,
+            timestamp,
+            has_children,
+            call_site: call_site(args),
+        })
     }
 
     fn of_bull(args: &[&'a [u8]]) -> Option<Request<'a>> {
@@ -105,6 +120,7 @@ impl<'a> Request<'a> {
             options,
             timestamp: integer(timestamp).ok(),
             has_children: false,
+            call_site: call_site(args),
         })
     }
 }
@@ -112,6 +128,10 @@ impl<'a> Request<'a> {
 /// Returns the argument that is the key prefix of a queue whose counter the script may change.
 pub(super) fn find_prefix<'a>(keys: &[&[u8]], args: &[&'a [u8]]) -> Option<&'a [u8]> {
     args.iter().copied().find(|arg| has_counter(keys, arg))
+}
+
+fn call_site<'a>(args: &[&'a [u8]]) -> Option<&'a [u8]> {
+    args.last().copied()?.strip_prefix(ARGUMENT_PREFIX)
 }
 
 fn as_bytes(value: Value<'_>) -> Option<&[u8]> {

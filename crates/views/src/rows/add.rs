@@ -10,6 +10,7 @@ use crate::text::decision::Explanation;
 use crate::text::{status, words};
 use onceover_backend::explain_rejection;
 use onceover_backend::status::{AddStatus, Cause, StatusReport};
+use onceover_backend::trace::Caller;
 use onceover_engine::model::key::DecisionCode;
 use std::collections::{HashMap, HashSet};
 
@@ -24,6 +25,7 @@ pub enum Field {
     Late,
     Status,
     Client,
+    Caller,
     Size,
     Latency,
     Age,
@@ -51,6 +53,7 @@ pub const FIELDS: Fields<Field> = &[
     ("added", Kind::Timestamp, Field::Added),
     ("late", filter_choices::LATE, Field::Late),
     ("status", filter_choices::STATUS, Field::Status),
+    ("caller", Kind::Text, Field::Caller),
 ];
 
 /// Builds the filter from a query's filter text and exact match. The chip is applied separately.
@@ -139,6 +142,7 @@ pub struct AddFacts<'a, C> {
     pub status: Option<AddStatus>,
     /// Returns the sender's label, which is formatted only on demand.
     pub client: C,
+    pub callers: &'a [Caller],
     pub data: Option<Data<'a>>,
     pub data_bytes: Option<u64>,
     pub latency_us: Option<u64>,
@@ -206,6 +210,7 @@ impl<C: Fn() -> Option<String>> Row<Field> for AddFacts<'_, C> {
             Field::Client => (self.client)()
                 .map(client_name)
                 .is_some_and(|label| is(&label) || label.rsplit_once(" #").is_some_and(|(name, _)| is(name))),
+            Field::Caller => self.callers.iter().any(|caller| is_caller(caller, is)),
             Field::Size | Field::Latency | Field::Age | Field::Added | Field::Replay | Field::Run => false,
         }
     }
@@ -225,6 +230,7 @@ impl<C: Fn() -> Option<String>> Row<Field> for AddFacts<'_, C> {
             | Field::Decision
             | Field::Late
             | Field::Client
+            | Field::Caller
             | Field::Status => {
                 return None;
             }
@@ -235,6 +241,7 @@ impl<C: Fn() -> Option<String>> Row<Field> for AddFacts<'_, C> {
     fn has_word(&self, word: &Needle) -> bool {
         any_has_word([self.queue.map(Queue::shortest), self.key, self.name], word)
             || self.ids().any(|id| id.has_word(word))
+            || self.callers.iter().any(|caller| any_has_word([Some(caller.to_string().as_str())], word))
             || self.data.is_some_and(|data| data.has_word(word))
     }
 
@@ -252,4 +259,11 @@ impl<C: Fn() -> Option<String>> Row<Field> for AddFacts<'_, C> {
             Some(_) => false,
         }
     }
+}
+
+/// Tests a frame with and without its line number and its leading folders.
+fn is_caller(caller: &Caller, is: Predicate<'_>) -> bool {
+    let location = caller.to_string();
+    let mut starts = caller.file.match_indices('/').map(|(slash, _)| slash + 1).chain([0]);
+    starts.any(|start| is(&location[start..]) || is(&caller.file[start..]))
 }

@@ -85,6 +85,7 @@ pub fn add_facts<'a>(seq: u64, add: &'a Add, queue: Queue<'a>, now: i64) -> AddF
         is_late: add.is_late(),
         status: add.trace.status.as_ref().map(|report| report.status),
         client: || add.client.clone(),
+        callers: add.trace.callers(),
         data: add.data.as_ref().map(Data::Json),
         data_bytes: add.data_bytes.or_else(|| add.data.as_ref()?.bytes()),
         latency_us: None,

@@ -1,6 +1,7 @@
 //! Sentences and formatted values, shared by the UI, the command line and MCP.
 
 pub mod blocker;
+pub mod callers;
 pub mod content;
 pub mod decision;
 pub mod diagnosis;

@@ -6,6 +6,7 @@
 use super::fields::{Fields, SlotSet, utf8};
 use super::unknown::{self, Nested};
 use super::{DecodeContext, Result, engine, names, repeat};
+use crate::call_site;
 use crate::canonical::{Canonical, sha256};
 use crate::envelope;
 use crate::long_integer;
@@ -14,7 +15,7 @@ use crate::msgpack::{Raw, Value};
 use crate::request::{DecodeError, RejectedAdd, Request};
 use crate::schema::numbers as n;
 use onceover_engine::api::command::Command;
-use onceover_engine::model::add_notes::LongInteger;
+use onceover_engine::model::add_notes::{AddNotes, LongInteger};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, Group, JobSpec, Payload, RareOptions, series_key};
 use std::sync::Arc;
@@ -101,6 +102,7 @@ pub fn with_add(error: DecodeError, request: &Fields<'_>, job: &Fields<'_>, id_f
         name: readable(job, "name"),
         key: readable(job, "uniqueKey").or_else(nested_key),
         custom_id: readable(job, id_field),
+        call_site: readable(job, "callSite").and_then(|json| call_site::parse(json.as_bytes())),
     };
     DecodeError { add: Some(Box::new(add)), ..error }
 }
@@ -162,10 +164,24 @@ pub fn add(
         Some(data) if !long.is_empty() => Some(Arc::new(long_integer::notes(data, long))),
         _ => None,
     };
+    if let Some(json) = fields.text("callSite")? {
+        record_call_site(json, &mut notes)?;
+    }
     if !known.has_no_unknown(fields, nested) {
         known.record(fields, &mut notes, ctx);
     }
     Ok(Add { spec, custom_id, dedup_key, data, notes })
+}
+
+/// Fails if the request only reports an add that has thrown in its client.
+#[cold]
+fn record_call_site(json: &str, notes: &mut Option<Arc<AddNotes>>) -> Result<()> {
+    let Some(site) = call_site::parse(json.as_bytes()) else { return Ok(()) };
+    if let Some(error) = &site.error {
+        return Err(DecodeError::invalid(error));
+    }
+    Arc::make_mut(notes.get_or_insert_default()).call_site = Some(site);
+    Ok(())
 }
 
 /// Returns the previous add's text if it is the same, as it usually is.

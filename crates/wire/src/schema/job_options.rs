@@ -35,7 +35,7 @@ fn job() -> Vec<Field> {
         flags.map(flag).to_vec(),
         vec![id("parentId"), field("dependsOn", Kind::Id.list()), field("childrenIds", Kind::Id.list())],
         policies.map(flag).to_vec(),
-        vec![field("tags", Kind::Text.list()), text("groupId")],
+        vec![field("tags", Kind::Text.list()), text("groupId"), text("callSite")],
         rare_numbers.map(number).to_vec(),
     ]
     .concat()

@@ -1,5 +1,6 @@
 // Everything that `explore()` assumes about BullMQ 5 and 6, and the wrappers that report its calls.
 import type { EventEmitter } from 'node:events';
+import { ADD_METHODS, deduplicationKey } from '../hook/shared.cjs';
 import type { BullMQ } from '../types.js';
 
 export interface Job {
@@ -58,9 +59,9 @@ export interface Hooks {
 type Methods = Record<string, unknown>;
 
 const REQUIRED = {
-  Queue: ['add', 'addBulk', 'getJob'],
+  Queue: [...ADD_METHODS, 'getJob'],
   Job: ['getState', 'updateData', 'waitUntilFinished'],
-  FlowProducer: ['add', 'addBulk'],
+  FlowProducer: ADD_METHODS,
   QueueEvents: ['run'],
   Worker: ['run', 'close', 'pause', 'getNextJob', 'moveToActive', 'processJob', 'callProcessJob', 'moveStalledJobsToWait'],
 };
@@ -148,6 +149,6 @@ export function addedJobs(result: unknown): Job[] {
 
 /** Returns what a later add must share with this job to be deduplicated. */
 export function identityOf({ queueName, opts }: Job): string | undefined {
-  const id = opts.jobId ?? (opts.deduplication ?? opts.debounce)?.id;
+  const id = opts.jobId ?? deduplicationKey(opts);
   return id && `${queueName}:${id}`;
 }

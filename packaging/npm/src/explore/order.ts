@@ -1,7 +1,7 @@
 // An order is one way in which a test's calls and its workers can interleave. It is named by its deviations from the default order, in
 // which workers take no job until the test waits for them.
-import { isAbsolute, join, relative, sep } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join, relative, sep } from 'node:path';
+import { userFrames } from '../hook/shared.cjs';
 import type { ExploreFault } from '../types.js';
 
 export const ADD_FAULTS: ExploreFault[] = ['duplicate-add', 'late-duplicate', 'fail'];
@@ -54,12 +54,6 @@ export function callSite(): string | undefined {
   Error.stackTraceLimit = STACK_FRAMES_MAX;
   const { stack = '' } = new Error();
   Error.stackTraceLimit = limit;
-  for (const frame of stack.split('\n')) {
-    const [, location, line] = /^\s*at .*? \((.+):(\d+):\d+\)$/.exec(frame) ?? /^\s*at (?:async )?(.+):(\d+):\d+$/.exec(frame) ?? [];
-    const path = location?.startsWith('file:') ? fileURLToPath(location) : location;
-    if (path && isAbsolute(path) && !/[\\/]node_modules[\\/]/.test(path) && !path.startsWith(join(__dirname, '..'))) {
-      return `${relative(process.cwd(), path).replaceAll(sep, '/')}:${line}`;
-    }
-  }
-  return undefined;
+  const frame = userFrames(stack).find(({ path }) => !path.startsWith(join(__dirname, '..')));
+  return frame && `${relative(process.cwd(), frame.path).replaceAll(sep, '/')}:${frame.line}`;
 }

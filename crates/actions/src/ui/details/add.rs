@@ -90,6 +90,8 @@ pub fn open(source: &dyn DetailSource, seq: u64) -> BoxFuture<'_, Result<AddDeta
             data: values.data,
             owner_data: values.owner_data,
             answered: values.response,
+            callers: add.trace.callers().to_vec(),
+            first_callers: add.trace.first_callers().to_vec(),
             can,
         })
     })

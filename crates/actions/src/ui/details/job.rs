@@ -38,11 +38,13 @@ pub fn open(source: &dyn DetailSource, id: String) -> BoxFuture<'_, Result<JobDe
         let blocker = find_blocker(source, &opened).await;
         let mut view = describe(opened, &Snapshot { revision, ..source.snapshot() });
         view.can = with_others(view.can, statuses);
-        if view.in_flow
-            && let Some(seq) = view.add_seq
+        if let Some(seq) = view.add_seq
             && let Ok(add) = source.listed_add(seq).await
         {
-            view.can.extend(crate::ui::flow_replay::status(&add.trace));
+            view.callers = add.trace.callers().to_vec();
+            if view.in_flow {
+                view.can.extend(crate::ui::flow_replay::status(&add.trace));
+            }
         }
         match blocker {
             Ok(blocker) => view.blocker = blocker,
@@ -79,6 +81,7 @@ pub fn describe(opened: OpenedJob, &Snapshot { revision, now }: &Snapshot) -> Jo
         generation: opened.generation,
         data_mark: opened.data_mark,
         add_seq: opened.add_seq,
+        callers: Vec::new(),
         progress: values.progress,
         data: values.data,
         result: values.result,

@@ -74,12 +74,14 @@ pub fn schemas() -> Value {
         "queueId": string, "kind": { "enum": ["key", "job-id"] },
         "ttl": nullable("integer"), "remainingMs": nullable("integer"), "expiresAt": nullable("integer"), "registeredAt": nullable("integer"),
     });
+    let callers = list(&json!({ "type": "object", "properties": { "file": string, "line": integer } }));
     let logged_add = json!({
         "seq": integer, "at": integer, "client": string, "queue": nullable("string"), "name": nullable("string"),
         "deduplicationId": nullable("string"), "customId": nullable("string"), "jobId": nullable("string"),
         "decision": string, "why": string, "data": {}, "ignored": list(&string), "payloadDiscarded": boolean,
         "fault": { "enum": Fault::ALL }, "queueId": string, "ownerState": string, "late": boolean, "advice": string,
         "end": { "type": "object" }, "overwrittenData": {}, "status": string, "record": { "type": "object" },
+        "callers": callers, "firstCallers": callers,
     });
     let keys = json!({
         "keys": list(&schema("Key")), "total": integer, "next": { "type": ["integer", "string", "null"] }, "now": integer,

@@ -1,6 +1,7 @@
 //! Views of the add log, which has one entry for each add that reached the broker.
 
 use onceover_backend::status::AddStatus;
+use onceover_backend::trace::Caller;
 use onceover_engine::model::key::DecisionCode;
 use serde::{Deserialize, Serialize};
 
@@ -261,6 +262,14 @@ pub struct AddDetail {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub output: Option<Text>,
+    /// The lines that made the add, innermost first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<crate::typescript_tests::Caller>>", optional))]
+    pub callers: Vec<Caller>,
+    /// For a duplicate, the lines that added the existing job.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<crate::typescript_tests::Caller>>", optional))]
+    pub first_callers: Vec<Caller>,
 }
 
 /// The state of a key at one point in time.

@@ -90,6 +90,7 @@ pub enum AlertKind {
     LongPause,
     FarFuture,
     UnverifiedJobId,
+    ThrownAdd,
 }
 
 /// The active alerts that are not muted.

@@ -1,5 +1,6 @@
 //! Views of the job list and the job drawer.
 
+use onceover_backend::trace::Caller;
 use serde::{Deserialize, Serialize};
 
 use super::{ActionStatus, JobState, LifeSpan, Named, Strategy, Text};
@@ -196,6 +197,10 @@ pub struct JobDetail {
     pub data_mark: String,
     /// The add that created the job, if it is still in the add log.
     pub add_seq: Option<u64>,
+    /// The lines that made that add, innermost first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<crate::typescript_tests::Caller>>", optional))]
+    pub callers: Vec<Caller>,
     pub progress: Option<String>,
     pub data: Text,
     pub result: Option<Text>,

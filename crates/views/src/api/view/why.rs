@@ -2,6 +2,7 @@
 //!
 //! `onceoverd why --json` and the HTTP API return these types too, so scripts rely on the field names.
 
+use onceover_backend::trace::Caller;
 use serde::{Deserialize, Serialize};
 
 /// What an add with a key or job ID would do now.
@@ -128,6 +129,14 @@ pub struct RecentAdd {
     /// The ID of the created or existing job.
     pub job: Option<String>,
     pub why: String,
+    /// The lines that made the add, innermost first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<crate::typescript_tests::Caller>>", optional))]
+    pub callers: Vec<Caller>,
+    /// For a duplicate, the lines that added the existing job.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<crate::typescript_tests::Caller>>", optional))]
+    pub first_callers: Vec<Caller>,
 }
 
 /// The answers for the UI's search.

@@ -1,6 +1,7 @@
 //! Adds the reasons and notes of an add that a backend has reported to the description of its decision.
 
 use crate::api::view::Chip;
+use crate::text::callers;
 use crate::text::decision::Explanation;
 use crate::text::decision::decided::Decided;
 use crate::text::decision::describer::Describer;
@@ -83,7 +84,11 @@ pub fn full_sentence(add: &Add) -> String {
         Some(id) if is_rejected => Some(format!("The requested job ID was {}.", code(id))),
         _ => None,
     };
-    let notes = id.into_iter().chain(option_notes(add)).chain(late);
+    let notes = id
+        .into_iter()
+        .chain(option_notes(add))
+        .chain(late)
+        .chain(add.trace.call_site.as_deref().and_then(callers::sentence));
     notes.fold(remote_sentence(add), |text, note| format!("{text} {note}"))
 }
 
@@ -96,7 +101,7 @@ fn option_notes(add: &Add) -> impl Iterator<Item = String> {
 pub fn recent_sentence(add: &Add, is_newest: bool) -> String {
     let needs_advice = is_newest && add.is_dropped() && add.is_late() == Some(false);
     let advice = if needs_advice { super::advice(add) } else { None };
-    let notes = option_notes(add).chain(advice);
+    let notes = option_notes(add).chain(add.trace.call_site.as_deref().and_then(callers::sentence)).chain(advice);
     notes.fold(remote_sentence(add), |text, note| format!("{text} {note}"))
 }
 

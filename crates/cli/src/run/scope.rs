@@ -1,0 +1,50 @@
+//! Tells the adds of one command from the others in a broker's add log, and counts them.
+
+use onceover_backend::Add;
+use onceover_backend::status::AddStatus;
+use std::collections::BTreeMap;
+
+#[derive(Default)]
+pub struct Scope {
+    /// The ID that the hook sends with each add.
+    pub(super) run: String,
+    /// The number of the last add before the command started.
+    pub(super) after: u64,
+    /// Whether the broker was started for this command, which then also owns the adds that bypassed the hook.
+    pub(super) owns_broker: bool,
+    pub has_reached_start: bool,
+    /// The log's entries since the start, from any sender.
+    pub(super) seen: u64,
+    /// The adds that clients have made without the hook.
+    pub(super) unhooked: u64,
+    pub(super) rejected: u64,
+    /// The command's other adds.
+    pub(super) statuses: BTreeMap<AddStatus, u64>,
+}
+
+impl Scope {
+    /// Counts an add, and returns whether it belongs to the command.
+    pub fn admit(&mut self, add: &Add) -> bool {
+        if add.seq() <= Some(self.after) {
+            self.has_reached_start = true;
+            return false;
+        }
+        self.seen += 1;
+        let is_from_program = !matches!(add.client.as_deref(), Some("window" | "broker"));
+        let is_own = match &add.trace.call_site {
+            Some(site) => site.run == self.run,
+            None => {
+                self.unhooked += u64::from(is_from_program && add.schedule.is_none());
+                self.owns_broker
+            }
+        };
+        if is_own && is_from_program {
+            if add.decision.as_str().starts_with("rejected") {
+                self.rejected += 1;
+            } else {
+                *self.statuses.entry(add.status()).or_default() += 1;
+            }
+        }
+        is_own
+    }
+}

@@ -1,0 +1,113 @@
+// Finds the lines of the program that are calling, with source maps applied.
+'use strict';
+const { readFileSync } = require('node:fs');
+const { SourceMap } = require('node:module');
+const { isAbsolute, relative, resolve, sep } = require('node:path');
+const { fileURLToPath, pathToFileURL } = require('node:url');
+const { isDependency, userFrames } = require('./shared.cjs');
+
+/** @type {{ run: string, port: number, root: string }} */
+const settings = JSON.parse(readFileSync(`${__dirname}/settings.json`, 'utf8'));
+
+const CALLERS_MAX = 5;
+const STACK_FRAMES_MAX = 30;
+const CACHED_STACKS_MAX = 10_000;
+const PATH_LENGTH_MAX = 500;
+
+/** @type {Map<string, string>} */
+const sitesByStack = new Map();
+/** @type {Map<string, { map: import('node:module').SourceMap, base: URL } | undefined>} */
+const sourceMaps = new Map();
+
+/**
+ * Identifies a stack, which costs far less than formatting it.
+ * @param {Error} _error
+ * @param {NodeJS.CallSite[]} frames
+ */
+function stackId(_error, frames) {
+  let id = '';
+  for (const frame of frames) id += `${frame.getFileName()}:${frame.getLineNumber()}:${frame.getColumnNumber()} `;
+  return id;
+}
+
+/**
+ * @param {Function} callee
+ * @param {typeof Error.prepareStackTrace} format
+ */
+function stackAbove(callee, format) {
+  const { stackTraceLimit, prepareStackTrace } = Error;
+  try {
+    Error.stackTraceLimit = STACK_FRAMES_MAX;
+    Error.prepareStackTrace = format;
+    // Other formatters expect a real error.
+    const holder = format === stackId ? { stack: '' } : new Error();
+    Error.captureStackTrace(holder, callee);
+    return String(holder.stack);
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+    Error.prepareStackTrace = prepareStackTrace;
+  }
+}
+
+/** @param {string} path */
+function readSourceMap(path) {
+  try {
+    const link = [...readFileSync(path, 'utf8').matchAll(/^\/\/# sourceMappingURL=(.+)$/gm)].at(-1)?.[1];
+    if (!link) return undefined;
+    const isInline = link.startsWith('data:');
+    const url = new URL(isInline ? '' : link, pathToFileURL(path));
+    const payload = JSON.parse(String(isInline ? Buffer.from(link.slice(link.indexOf(',') + 1), 'base64') : readFileSync(url)));
+    return { map: new SourceMap(payload), base: new URL(payload.sourceRoot ? payload.sourceRoot.replace(/\/?$/, '/') : '', url) };
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Maps a frame of compiled code. `--enable-source-maps` would do that too, but it changes the program's own stack traces.
+ * @param {{ path: string, line: number, column: number }} frame
+ * @returns {{ path: string, line: number }}
+ */
+function toSource(frame) {
+  if (!sourceMaps.has(frame.path)) sourceMaps.set(frame.path, readSourceMap(frame.path));
+  const { map, base } = sourceMaps.get(frame.path) ?? {};
+  const entry = map?.findEntry(frame.line - 1, frame.column - 1);
+  if (!entry || !('originalSource' in entry) || !entry.originalSource || entry.generatedLine !== frame.line - 1) return frame;
+  const url = new URL(entry.originalSource, base);
+  // Bundlers use URLs such as webpack://app/src/main.ts.
+  const path = url.protocol === 'file:' ? fileURLToPath(url) : resolve(settings.root, `./${decodeURI(url.pathname)}`);
+  return { path, line: entry.originalLine + 1 };
+}
+
+/** @param {string} path */
+function displayPath(path) {
+  const inside = relative(settings.root, path);
+  const shown = inside.startsWith(`..${sep}`) || isAbsolute(inside) ? path : inside;
+  return shown.replaceAll(sep, '/').slice(-PATH_LENGTH_MAX);
+}
+
+/**
+ * Describes the callers of a function that is running, as the JSON that the broker reads.
+ * @param {Function} callee
+ * @returns {string}
+ */
+function callSite(callee) {
+  try {
+    const id = stackAbove(callee, stackId);
+    let site = sitesByStack.get(id);
+    if (site === undefined) {
+      // Tools such as tsx and Jest apply their source maps only to the formatted stack.
+      const frames = userFrames(stackAbove(callee, Error.prepareStackTrace)).map(toSource);
+      const own = frames.filter(({ path }) => !isDependency(path)).slice(0, CALLERS_MAX);
+      site = JSON.stringify({ run: settings.run, callers: own.map(({ path, line }) => ({ file: displayPath(path), line })) });
+      if (sitesByStack.size >= CACHED_STACKS_MAX) sitesByStack.clear();
+      sitesByStack.set(id, site);
+    }
+    return site;
+  } catch {
+    // For example, the program has frozen `Error`.
+    return JSON.stringify({ run: settings.run });
+  }
+}
+
+module.exports = { callSite, settings };

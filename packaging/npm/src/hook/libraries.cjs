@@ -1,0 +1,215 @@
+// Everything that the hook assumes about the internals of BullMQ, Bull and bunqueue's client.
+'use strict';
+const { currentCall, isForBroker, observeAdds, replaceMethod } = require('./calls.cjs');
+const { ADD_METHODS } = require('./shared.cjs');
+
+/** @import { Address, Call, Job, Library } from './calls.cjs' */
+/** @typedef {(path: string) => any} Load Loads a path in the library's package. */
+
+const ARGUMENT_PREFIX = 'onceover-call-site ';
+const ADD_SCRIPT = /^add(Standard|Delayed|Prioritized|Parent)?Job(:|$)/;
+const BUNQUEUE_FLOW_METHODS = [...ADD_METHODS, 'addChain', 'addBulkThen', 'addTree'];
+const IS_OBSERVED = Symbol.for('onceover.hook');
+
+/** @type {(args: any[]) => Job[]} */
+const singleJob = ([name, , opts]) => [{ name, opts }];
+/** @type {(args: any[]) => Job[]} */
+const listedJobs = ([jobs]) => [jobs].flat();
+
+/** @type {(target: any, names: string[]) => boolean} */
+const hasMethods = (target, names) => names.every((name) => typeof target?.[name] === 'function');
+
+/**
+ * Returns true only once for each object, even if several copies of the hook are loaded.
+ * @param {object} target
+ */
+function claim(target) {
+  return !Object.hasOwn(target, IS_OBSERVED) && Reflect.defineProperty(target, IS_OBSERVED, { value: true });
+}
+
+/**
+ * @param {(producer: any) => any} clientOf Returns a client of ioredis or node-redis.
+ * @param {(producer: any) => string | undefined} prefixOf
+ * @returns {Library}
+ */
+function redisLibrary(clientOf, prefixOf) {
+  /** @type {(producer: any) => Address | undefined} */
+  const address = (producer) => {
+    const { options, isCluster } = clientOf(producer);
+    if (isCluster || options.path || options.sentinels || options.Connector) return undefined;
+    return options.socket ? { host: 'localhost', ...options.socket, db: options.database } : options;
+  };
+  return {
+    address,
+    queueId(producer, job) {
+      const prefix = job.prefix || prefixOf(producer) || 'bull';
+      return `${prefix}:${producer.name ?? job.queueName}@bullmq-${Number(address(producer)?.db ?? 0)}`;
+    },
+  };
+}
+
+/** @type {ProxyHandler<{ client: any, call: Call }>} */
+const APPEND_CALL_SITE = {
+  get({ client, call }, name) {
+    if (typeof client[name] !== 'function') return client[name];
+    return (/** @type {any[]} */ ...args) => {
+      if (ADD_SCRIPT.test(String(name === 'runCommand' ? args[0] : name)) && Array.isArray(args.at(-1))) {
+        args.push([...args.pop(), ARGUMENT_PREFIX + call.site]);
+        markSent(client, call);
+      }
+      return client[name](...args);
+    };
+  },
+};
+
+/**
+ * @param {any} client A connection, or a pipeline, which sends nothing if a later job throws.
+ * @param {Call} call
+ */
+function markSent(client, call) {
+  if (typeof client.duplicate === 'function') {
+    call.isSent = client.status !== 'end';
+  } else if (claim(client)) {
+    replaceMethod(client, 'exec', (original) => {
+      return function (...args) {
+        call.isSent = client.redis?.status !== 'end';
+        return original.apply(this, args);
+      };
+    });
+  }
+}
+
+/**
+ * Sends the call site as one more argument, which the add scripts ignore.
+ * @param {object} target
+ * @param {string} name A method that runs an add script on the client that is its first argument.
+ */
+function tagScripts(target, name) {
+  replaceMethod(target, name, (original) => {
+    return function (client, ...args) {
+      const call = currentCall();
+      return original.call(this, call && isForBroker(call) ? new Proxy({ client, call }, APPEND_CALL_SITE) : client, ...args);
+    };
+  });
+}
+
+/** @param {Load} load */
+function observeBullMq(load) {
+  const { Queue, FlowProducer, RedisQueueBackend, Scripts } = load('');
+  const scripts = (RedisQueueBackend ?? Scripts).prototype;
+  const send = RedisQueueBackend ? 'addJobToTransaction' : 'addJob';
+  if (!hasMethods(scripts, [send]) || ![Queue, FlowProducer].every((type) => hasMethods(type.prototype, ADD_METHODS))) return false;
+  if (!claim(Queue)) return true;
+  const library = redisLibrary(
+    (producer) => (producer.backend ?? producer).connection._client,
+    (producer) => producer.opts.prefix,
+  );
+  for (const name of ADD_METHODS) {
+    observeAdds(library, Queue.prototype, name, name === 'add' ? singleJob : listedJobs);
+    observeAdds(library, FlowProducer.prototype, name, listedJobs);
+  }
+  tagScripts(scripts, send);
+  return true;
+}
+
+/** @param {Load} load */
+function observeBull(load) {
+  const Queue = load('');
+  const scripts = load('/lib/scripts');
+  if (!hasMethods(scripts, ['addJob']) || !hasMethods(Queue.prototype, ADD_METHODS)) return false;
+  if (!claim(Queue)) return true;
+  const library = redisLibrary(
+    (queue) => queue.clientInitialized && queue.client,
+    (queue) => queue.keyPrefix,
+  );
+  observeAdds(library, Queue.prototype, 'add', (args) => singleJob(typeof args[0] === 'string' ? args : ['__default__', ...args]));
+  observeAdds(library, Queue.prototype, 'addBulk', listedJobs);
+  tagScripts(scripts, 'addJob');
+  return true;
+}
+
+/**
+ * The call behind each job of the batch that bunqueue is building from concurrent adds.
+ * @type {(Call | undefined)[] | undefined}
+ */
+let batch;
+
+/** @param {any} batcher The prototype of bunqueue's `AddBatcher`. */
+function observeBatches(batcher) {
+  if (!hasMethods(batcher, ['enqueue', 'flushOnce']) || !claim(batcher)) return;
+  /** @type {WeakMap<object, Call | undefined>} */
+  const callsByEntry = new WeakMap();
+  replaceMethod(batcher, 'enqueue', (original) => {
+    return function (...args) {
+      const result = original.apply(this, args);
+      if (this.pending.length > 0) callsByEntry.set(this.pending.at(-1), currentCall());
+      return result;
+    };
+  });
+  replaceMethod(batcher, 'flushOnce', (original) => {
+    return function () {
+      // An entry without a call is the one that is being enqueued.
+      batch = this.pending.map((/** @type {object} */ entry) => callsByEntry.get(entry) ?? currentCall());
+      try {
+        return original.call(this);
+      } finally {
+        batch = undefined;
+      }
+    };
+  });
+}
+
+/** @param {any} command */
+function tagCommand(command) {
+  /** @type {(job: object, index: number) => object} */
+  const tag = (job, index) => {
+    const call = batch ? batch[index] : currentCall();
+    if (!call || !isForBroker(call)) return job;
+    call.isSent = true;
+    return { ...job, callSite: call.site };
+  };
+  switch (command?.cmd) {
+    case 'PUSH':
+      return tag(command, 0);
+    case 'PUSHB':
+      return { ...command, jobs: command.jobs.map(tag) };
+    case 'PUSHF':
+      return { ...command, jobs: command.jobs.map((/** @type {any} */ job) => ({ ...job, input: tag(job.input, 0) })) };
+    default:
+      return command;
+  }
+}
+
+/** @param {Load} load */
+function observeBunqueue(load) {
+  const { Queue, FlowProducer, TcpConnectionPool } = load('/client');
+  const hasAdds = hasMethods(Queue.prototype, ADD_METHODS) && hasMethods(FlowProducer.prototype, BUNQUEUE_FLOW_METHODS);
+  if (!hasAdds || !hasMethods(TcpConnectionPool.prototype, ['send'])) return false;
+  if (!claim(Queue)) return true;
+  /** @type {Library} */
+  const library = {
+    address: (producer) => (producer.tcpPool ?? producer.tcp)?.options,
+    queueId: (producer, job) => producer.queueKey ?? producer.name ?? job.queueName,
+    prepare: ({ addBatcher }) => addBatcher && observeBatches(Object.getPrototypeOf(addBatcher)),
+  };
+  for (const name of ADD_METHODS) observeAdds(library, Queue.prototype, name, name === 'add' ? singleJob : listedJobs);
+  for (const name of BUNQUEUE_FLOW_METHODS) observeAdds(library, FlowProducer.prototype, name, listedJobs);
+  replaceMethod(TcpConnectionPool.prototype, 'send', (original) => {
+    return function (command, ...args) {
+      return original.call(this, tagCommand(command), ...args);
+    };
+  });
+  return true;
+}
+
+/**
+ * By package name. `observe` returns false, and changes nothing, if a method is missing.
+ * @type {Map<string, { majors: number[], observe: (load: Load) => boolean }>}
+ */
+const LIBRARIES = new Map([
+  ['bullmq', { majors: [5, 6], observe: observeBullMq }],
+  ['bull', { majors: [4], observe: observeBull }],
+  ['bunqueue', { majors: [2], observe: observeBunqueue }],
+]);
+
+module.exports = { LIBRARIES };
