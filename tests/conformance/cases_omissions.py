@@ -32,8 +32,7 @@ def complete_lists(t):
         t.server.add(t.queue, key=key)
     t.connect()
     row = t.queue_row()
-    # A broker reports the flush that came before this case.
-    incomplete = [note["list"] for note in t.status().get("incomplete", []) if " flushed " not in note["text"]]
+    incomplete = [note["list"] for note in t.status().get("incomplete", [])]
     same((incomplete, row.get("unknown"), row["keys"]), (["adds"] if "pastAdds" in t.server.lacks else [], None, 2))
     page = t.rpc("jobs", queue=t.queue, limit=10)
     same((page["total"], page["counted"], page["note"]), (2, True, None))

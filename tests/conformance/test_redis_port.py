@@ -14,10 +14,15 @@ class BullMqOnOnceover(BullMq):
     unsupported = frozenset({"liveCapture"})
 
     def __init__(self, stack, package):
-        broker = stack.enter_context(RedisBroker(env={"AUTH_TOKENS": TOKEN}))
-        self.package, self.redis = package, stack.enter_context(TextClient(broker, TOKEN))
+        self.broker = stack.enter_context(RedisBroker(env={"AUTH_TOKENS": TOKEN}))
+        self.package, self.redis = package, stack.enter_context(TextClient(self.broker, TOKEN))
         self.port = self.redis.port
         self.program = stack.enter_context(Program(SimpleNamespace(url=self.address())))
+
+    def clear(self):
+        """Also clears the notice of the flush, which the next case would see."""
+        super().clear()
+        assert self.broker.rpc({"type": "clearLog"})["ok"]
 
     def discard_add_history(self, queue):
         """Trimming the events does not affect the add log."""
