@@ -1,5 +1,5 @@
 """An application's own Redis keys are never listed or deleted as queues or jobs."""
-from actions.places import on
+from actions.places import HOUR, on
 from attach.servers import onceoverd, rows
 
 
@@ -18,6 +18,27 @@ def test_generic_signs_make_no_queue(place):
         for queue in ("shop:orders", "shop:catalog"):
             assert onceoverd(words[0], place.server.url, "--queue", queue, *words[1:], "--yes")[0] == 1, words
     assert place.stored("shop") == before
+
+
+@on("redis bullmq6", "local bullmq6")
+def test_a_typed_prefix_makes_no_key(place):
+    place.do("send", prefix="shop")
+    place("SET", "shop:i18n:de:hello", "Hallo")
+    place("SET", "shop:i18n:de:visits", "7", "PX", HOUR)
+    for queue in ("shop:i18n", "i18n"):
+        for command, *words in (["keys"], ["release", "hello", "--yes"], ["release", "visits", "--yes"]):
+            code, _, error = onceoverd(command, place.server.url, "--queue", queue, *words)
+            assert code == 1 and "not found" in error, (command, queue, words, error)
+    assert place("EXISTS", "shop:i18n:de:hello", "shop:i18n:de:visits") == 2
+
+
+@on("redis bullmq5", "redis bullmq6")
+def test_a_leftover_key_is_listed_once_it_blocks_an_add(place):
+    place("SET", "shop:mail:de:weekly", "7", "PX", HOUR)
+    assert place.do("send", prefix="shop", options={"deduplication": {"id": "weekly"}}) == "7"
+    assert [row["key"] for row in rows("keys", place.server.url)] == ["weekly"]
+    rows("release", place.server.url, "--queue", "shop:mail", "weekly", "--yes")
+    assert not place("EXISTS", "shop:mail:de:weekly")
 
 
 @on("redis bullmq4")

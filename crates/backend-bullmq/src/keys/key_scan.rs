@@ -222,9 +222,11 @@ impl KeyScan {
     /// Recognizes a key that has outlived `obliterate()`. Under an unknown prefix, it could belong to any application.
     fn as_leftover(&self, redis_key: &str) -> Option<KeyRef> {
         let (base, key) = parse_dedup_key(redis_key).next()?;
-        let is_known = base.rsplit_once(':')?.0 == DEFAULT_PREFIX || self.queue.as_deref() == Some(base);
+        let keyspace = Keyspace::new(base);
+        let is_named = self.queue.as_deref() == Some(base);
+        let is_known = base.rsplit_once(':')?.0 == DEFAULT_PREFIX || (is_named && keyspace.has_library_prefix());
         (is_known && self.matches_filter(base) && !self.forbidden.contains(base) && !is_queue_key(key))
-            .then(|| KeyRef { keyspace: Keyspace::new(base), key: key.to_owned() })
+            .then(|| KeyRef { keyspace, key: key.to_owned() })
     }
 
     /// Collects a batch of leftovers, except for those that a misconfigured `keyPrefix` has separated from their queue.

@@ -54,9 +54,12 @@ pub fn not_found(servers: &Servers, queue: &str) -> Error {
     Error::new(ErrorKind::InvalidInput, format!("BullMQ queue `{name}` was not found on {}.", servers.info.title))
 }
 
-/// Locates a queue that no longer exists. Fails unless `key` has outlived it.
+/// Locates a queue that no longer exists. Fails unless `key` has outlived it under the library's own prefix.
 pub async fn of_leftover_key(servers: &Servers, queue: &str, key: &str) -> Result<(Connection, Keyspace), Error> {
     let keyspace = Keyspace::new(&exact_bases(queue).swap_remove(0));
+    if !keyspace.has_library_prefix() {
+        return Err(not_found(servers, queue));
+    }
     let conn = servers.for_queue(&keyspace).await?;
     let exists = conn.try_query_one(cmd("EXISTS").arg(keyspace.dedup_key(key))).await?;
     if number(&exists) == Some(1) { Ok((conn, keyspace)) } else { Err(not_found(servers, queue)) }

@@ -58,6 +58,11 @@ impl Keyspace {
         &self.start[..self.start.len() - 1]
     }
 
+    /// Returns whether the prefix itself shows that the keys belong to BullMQ or Bull. Any other could be an application's.
+    pub fn has_library_prefix(&self) -> bool {
+        matches!(self.start.split(':').next(), Some("bull" | "{bull}"))
+    }
+
     /// Returns the text that decides the cluster slot of the queue's keys, or the whole base if it has no hash tag.
     pub fn hash_tag(&self) -> &str {
         let tag = self.start.split_once('{').and_then(|(_, rest)| rest.split_once('}'));
