@@ -21,6 +21,8 @@ pytest_plugins = ["suite.recording"]
 NODE_CERTIFICATES = os.environ.pop("NODE_EXTRA_CA_CERTS", None)
 # Node 22 and newer, including the copy that Playwright starts, keep compiled scripts here.
 os.environ["NODE_COMPILE_CACHE"] = os.path.join(TARGET, "node-cache")
+# A busy machine must not make a search stop early, or an add count as slow.
+os.environ.setdefault("ONCEOVER_TEST_TIME_FACTOR", "100")
 FAILED = pytest.StashKey[bool]()
 DELAY_SEED = os.environ.get("DELAY_SEED")
 

@@ -132,6 +132,5 @@ def test_obliterate_names_the_jobs_that_keep_a_queue(server):
 def test_the_debounce_option_of_bunqueue_is_explained(server):
     with server.connect() as wire:
         wire.call("PUSH", queue="mail", data={}, debounceId="user:42", debounceTtl=5_000)
-    # A busy machine adds a note that the add was slow.
     notes = {fact["label"]: fact["text"] for fact in server.rpc({"type": "adds", "limit": 1})["rows"][0]["facts"]}
     contains(notes["option had no effect"], "Use `deduplication`")

@@ -4,6 +4,7 @@
 //! round trip, with [`batches`] if the server reports sizes in advance and with [`PageSize`] if it does not.
 
 use std::cell::Cell;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 /// Bytes that one round trip may carry, unless it carries a single larger value.
@@ -41,6 +42,16 @@ const FIRST_DELAY: Duration = Duration::from_millis(50);
 const MAX_DELAY: Duration = Duration::from_millis(500);
 const PAGE_TARGET_BYTES: u64 = ROUND_TRIP_BYTES as u64 / 2;
 const PAGE_GROWTH: u64 = 4;
+
+/// Multiplies a time limit that can change an answer by `ONCEOVER_TEST_TIME_FACTOR`, so that tests pass on a busy machine.
+#[must_use]
+pub fn time_limit(limit: Duration) -> Duration {
+    static FACTOR: LazyLock<u16> = LazyLock::new(|| {
+        let text = std::env::var("ONCEOVER_TEST_TIME_FACTOR").unwrap_or_default();
+        text.parse().unwrap_or(1)
+    });
+    limit * u32::from(*FACTOR).max(1)
+}
 
 tokio::task_local! {
     static RECEIVED_BYTES: Cell<usize>;

@@ -177,7 +177,7 @@ pub trait Backend: Send + Sync {
     /// Returns the names of the queues that can be found within [`budget::SUGGESTION_TIME`], for suggesting a correct spelling.
     async fn known_queues(&self) -> Result<Vec<QueueName>> {
         let (mut names, mut pages) = (Vec::new(), self.queues());
-        let deadline = tokio::time::Instant::now() + budget::SUGGESTION_TIME;
+        let deadline = tokio::time::Instant::now() + budget::time_limit(budget::SUGGESTION_TIME);
         while let Ok(page) = tokio::time::timeout_at(deadline, pages.next()).await
             && let Some(page) = page?
         {

@@ -3,6 +3,7 @@
 use crate::ui::{Applied, RowSource, failed_change};
 use crate::{ActionError, queues as actions};
 use onceover_activity::Ending;
+use onceover_backend::budget::time_limit;
 use onceover_backend::{
     Backend, Capability, CleanJobs, Cleanup, ErrorKind, Instant, JobState, Plan, PurgeQueue, SetPaused,
 };
@@ -70,7 +71,7 @@ pub async fn clean_preview(source: &dyn RowSource, request: CleanRequest) -> Res
     let queue =
         source.find_queue(&request.queue).await?.ok_or_else(|| not_found(queue_gone(&request.queue).message))?;
     let now = backend.now().await?;
-    let deadline = Some(Instant::now() + CLEAN_PREVIEW_TIME_MAX);
+    let deadline = Some(Instant::now() + time_limit(CLEAN_PREVIEW_TIME_MAX));
     let plan = source.plan_cleanup(queue.name, cleanup(selected, request.cutoff(now)), deadline).await?;
     let states = Cleanup::STATES.map(|listed| {
         let reason = capabilities.reason(cleanup(listed, 0).capability()).map(str::to_owned);

@@ -4,6 +4,7 @@ use crate::keys::{removal_refusal, second_block};
 use crate::why::recent::{RecentAdds, is_relevant};
 use crate::why::{Answer, EMPTY_TEXT, Facts, bare_text};
 use crate::{queue_name, redis_name};
+use onceover_backend::budget::time_limit;
 use onceover_backend::{
     Add, AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobState, Key, KeyKind, QueueName, QueuePolicy,
     System,
@@ -100,7 +101,7 @@ pub async fn search(backend: &dyn Backend, text: &str, known: &Known) -> Result<
     }
     let mut checked = 0;
     for queue in known.queues.iter().take(WHY_QUEUES_MAX) {
-        if checked >= WHY_QUEUES_MIN && started.elapsed() >= WHY_SEARCH_TIME_MAX {
+        if checked >= WHY_QUEUES_MIN && started.elapsed() >= time_limit(WHY_SEARCH_TIME_MAX) {
             break;
         }
         found.extend(read_listed(backend, queue, text, known).await?);
@@ -233,7 +234,7 @@ pub(crate) async fn recent_adds(backend: &dyn Backend, queue: &str, text: &str) 
                 return recent;
             }
         }
-        if started.elapsed() >= WHY_ADDS_TIME_MAX {
+        if started.elapsed() >= time_limit(WHY_ADDS_TIME_MAX) {
             recent.stop();
             return recent;
         }

@@ -6,6 +6,7 @@ use crate::saved::fields::problem;
 use crate::saved::keychain;
 use crate::saved::record::Record;
 use onceover_backend::System;
+use onceover_backend::budget::time_limit;
 use onceover_connect::{Detected, Secrets, ServerUrl};
 use onceover_views::api::request::{ConnectionDraft, RecentConnection};
 use onceover_views::api::view::{
@@ -160,7 +161,7 @@ impl<'a> Editor<'a> {
         let url = record.url().clone().with_secrets(self.read(&draft.server)?.url.secrets());
         onceover_connect::detect(url.clone(), false).await.map_err(|error| form_problem(error.1))?;
         let (login, backend) = self.log_in(draft, &url).await?;
-        if let Ok(survey) = onceover_connect::survey(&backend, IDENTIFY_TIME).await
+        if let Ok(survey) = onceover_connect::survey(&backend, time_limit(IDENTIFY_TIME)).await
             && (survey.queues > 0 || record.system != System::Bull)
         {
             record.system = survey.system;

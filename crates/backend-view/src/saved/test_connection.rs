@@ -4,6 +4,7 @@ use super::fields::form_problem;
 use crate::saved::Editor;
 use crate::saved::editor::entered_secrets;
 use crate::saved::fields::{FormAddress, problem, read_form, to_fields};
+use onceover_backend::budget::time_limit;
 use onceover_backend::{ErrorKind, Guarded, System};
 use onceover_connect::{Detected, Problem, ServerUrl, Survey, TlsOptions};
 use onceover_views::api::request::ConnectionDraft;
@@ -31,7 +32,9 @@ impl Editor<'_> {
         };
         let survey = async {
             let (_, backend) = self.log_in(draft, &url).await?;
-            onceover_connect::survey(&backend, COUNT_TIME).await.map_err(|error| problem(FormField::Url, error.message))
+            onceover_connect::survey(&backend, time_limit(COUNT_TIME))
+                .await
+                .map_err(|error| problem(FormField::Url, error.message))
         };
         match survey.await {
             Ok(survey) => ConnectionTest {

@@ -1,7 +1,7 @@
 //! Resolves a name without a prefix on a Redis server, where finding its queues takes a scan.
 
 use super::AllQueues;
-use onceover_backend::budget::PREFIX_SEARCH_TIME;
+use onceover_backend::budget::{PREFIX_SEARCH_TIME, time_limit};
 use onceover_backend::{
     Add, AddsMode, Backend, ErrorKind, Instant, Omission, Page, Pages, QueueName, Result, System, async_trait,
     join_list,
@@ -70,7 +70,7 @@ impl AllQueues {
         let cause = loop {
             // Without this queue, the name has no meaning until the search is complete.
             let has_default = found.iter().any(QueueName::has_default_prefix);
-            if has_default && !self.searches_all_prefixes && started.elapsed() > PREFIX_SEARCH_TIME {
+            if has_default && !self.searches_all_prefixes && started.elapsed() > time_limit(PREFIX_SEARCH_TIME) {
                 break Some("The search reached its time limit.".to_owned());
             }
             match pages.next().await {

@@ -1,6 +1,7 @@
 //! Runs queries and commands on the broker core and converts their results for the API.
 
 use onceover_backend::Instant;
+use onceover_backend::budget::time_limit;
 use onceover_broker::{BrokerDown, BrokerHandle, BrokerStatus, CoreView};
 use onceover_engine::api::command::Command;
 use onceover_engine::api::reply::Reply;
@@ -48,7 +49,7 @@ pub async fn run_search<S: Send + 'static>(
     let started = Instant::now();
     loop {
         search = read_core(broker, move |core| step(search, core)).await?;
-        if is_done(&search) || started.elapsed() >= SEARCH_TIME_MAX {
+        if is_done(&search) || started.elapsed() >= time_limit(SEARCH_TIME_MAX) {
             return Ok(search);
         }
     }

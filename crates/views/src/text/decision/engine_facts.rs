@@ -5,13 +5,15 @@ use crate::api::view::{Fact, FactKind, KeySnapshot};
 use crate::text::decision::warnings::{self, REPEAT_WITHIN_MS};
 use crate::text::notes;
 use crate::text::words::{self, Tense, code, short_id, visible};
+use onceover_backend::budget::time_limit;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::key::{DecisionCode, ObservedKey};
 use onceover_engine::time::Millis;
+use std::time::Duration;
 
-/// An add that takes at least this many microseconds is reported as slow.
-const SLOW_US: u64 = 20_000;
+/// An add that takes at least this long is reported as slow.
+const SLOW_ADD: Duration = Duration::from_millis(20);
 
 /// Returns notes about the add, especially anything that was discarded without an error.
 pub fn facts(record: &AddRecord, took_us: u64) -> Vec<Fact> {
@@ -65,7 +67,7 @@ fn facts_in(tense: Tense, record: &AddRecord, took_us: u64) -> Vec<Fact> {
         let text = format!("Replayed manually with the options of add #{seq}.");
         facts.push(Fact { label: format!("replay of #{seq}"), text, warn: false, kind: Some(FactKind::Replay) });
     }
-    if took_us >= SLOW_US {
+    if Duration::from_micros(took_us) >= time_limit(SLOW_ADD) {
         let took = words::duration(Millis(i64::try_from(took_us / 1_000).unwrap_or(i64::MAX)));
         let text = format!("The broker took {took} to respond to this add.");
         facts.push(Fact { label: format!("slow {took}"), text, warn: false, kind: None });
