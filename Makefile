@@ -7,7 +7,7 @@ TAURI := ui/node_modules/.bin/tauri
 UI_SOURCES := $(shell find $(addprefix ui/,src public index.html package.json package-lock.json svelte.config.js tsconfig.json vite.config.ts))
 
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-headless setup-test setup-lint setup-test-all run dev headless test lint test-all test-changed test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-keys bench-drag bench-hangs bench-hostile bench-window screenshots build package package-npm package-python check-install check-elsewhere
+.PHONY: help setup setup-headless setup-package setup-test setup-lint setup-test-all run dev headless test lint test-all test-changed test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-keys bench-drag bench-hangs bench-hook bench-hostile bench-window screenshots build package package-npm package-python check-install check-elsewhere
 
 help: ## List the available targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -115,6 +115,10 @@ bench-keys: setup-test ui/dist/index.html ## Measure the CPU time and memory of 
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/budget/key_view.py
 
+bench-hook: setup-test ui/dist/index.html ## Measure how much the hook of `onceoverd run` slows awaited adds
+	cargo build --quiet --release --package onceover-headless --bin onceoverd
+	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/budget/hook.py $(ARGS)
+
 bench-drag: setup-test ui/dist/index.html ## Measure how quickly the playground's lanes follow a dragged add
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/budget/drag.py
@@ -146,7 +150,10 @@ screenshots: setup-test test-programs ## Save screenshots of every screen to tar
 build: setup ui/dist/index.html ## Build optimized onceover and onceoverd executables in target/release
 	cargo build --release --package onceover --package onceover-headless --bins
 
-package: build ## Build packages in target/release/bundle: .deb and .tar.gz on Linux, .dmg on macOS, .msi on Windows, the npm tarball and the wheel
+setup-package:
+	@scripts/setup package
+
+package: setup-package build ## Build packages in target/release/bundle: .deb and .tar.gz on Linux, .dmg on macOS, .msi on Windows, the npm tarball and the wheel
 	@scripts/package
 	@scripts/setup npm
 	@scripts/package-npm

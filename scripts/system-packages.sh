@@ -87,6 +87,36 @@ usable_packages() {
     printf '%s' "${package:+ $package}"
 }
 
+# Prints the services that apt would add for the requirements in a list. dnf and Homebrew start no service.
+new_services() {
+    [ "$manager" = apt ] || return 0
+    for name in $1; do
+        case $name in
+            redis) service=redis-server ;;
+            initdb) service=postgresql ;;
+            nginx | nats-server) service=$name ;;
+            *) continue ;;
+        esac
+        has_service "$service" || echo "$service"
+    done
+}
+
+has_service() {
+    for path in "lib/systemd/system/$1.service" "etc/systemd/system/$1.service" "etc/init.d/$1"; do
+        [ ! -e "${SETUP_SYSTEM_ROOT:-}/$path" ] || return 0
+    done
+    return 1
+}
+
+# Debian's packages enable and start their servers, but the tests start their own.
+disable_service() {
+    if [ -d "${SETUP_SYSTEM_ROOT:-}/run/systemd/system" ]; then
+        as_root systemctl --quiet disable --now "$1"
+    elif [ -e "${SETUP_SYSTEM_ROOT:-}/etc/init.d/$1" ]; then
+        as_root update-rc.d "$1" disable && as_root invoke-rc.d --quiet "$1" stop
+    fi >/dev/null || say "Cannot disable the new $1 service. The tests do not need it."
+}
+
 # Installs as many requirements in a list as the package manager offers. The caller must check what is still missing.
 install_system_packages() {
     case $manager in
@@ -101,12 +131,16 @@ install_system_packages() {
     names=$(for name in $1; do usable_packages "$name"; done)
     [ -n "$names" ] || return 0
     say "Installing system packages:$names"
+    services=$(new_services "$1")
     # shellcheck disable=SC2086  # a list of names
     case $manager in
         apt) as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends $names ;;
         dnf) as_root dnf -q install -y $names ;;
         brew) brew install $names ;;
     esac >/dev/null || say "$manager could not install these packages."
+    for service in $services; do
+        ! has_service "$service" || disable_service "$service"
+    done
 }
 
 # Explains how to install each requirement in a list.

@@ -1,5 +1,6 @@
 """`make run`, `make test` and plain Cargo share one build."""
 import os
+import re
 import subprocess
 import tomllib
 from pathlib import Path
@@ -36,6 +37,11 @@ def test_there_is_one_development_profile():
     assert "test" not in tomllib.loads((ROOT / "Cargo.toml").read_text())["profile"]
     for path in ("Makefile", ".ci/run"):
         assert "CARGO_PROFILE_" not in (ROOT / path).read_text(), path
+
+
+def test_the_documented_install_has_the_flags_of_a_clone():
+    documented = dict(re.findall(r'^export (\w+FLAGS)="(.*)"$', (ROOT / "docs/install.md").read_text(), re.MULTILINE))
+    assert documented == tomllib.loads((ROOT / ".cargo/config.toml").read_text())["env"]
 
 
 def test_crates_that_use_debug_assertions_have_them():

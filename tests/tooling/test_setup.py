@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from kit.assertions import contains
-from tooling.machine import PYTHON
+from tooling.machine import PACKAGE_MANAGER, PYTHON
 
 REDIS_6, REDIS_7, VALKEY = "echo Redis server v=6.0.16", "echo Redis server v=7.0.15", "echo Valkey server v=10.0.0"
 # Runs the real version check, and fails any other call.
@@ -41,6 +41,32 @@ def test_debian_and_fedora(machine, manager, redis, browser):
     machine.offer(browser, browser)
     assert "Downloading" not in machine.setup()
     assert machine.calls("sudo")[-1].endswith(f" {redis} {browser}")
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+@pytest.mark.parametrize(("folder", "calls"), [
+    ("run/systemd/system", ["systemctl --quiet disable --now redis-server"]),
+    ("run", ["update-rc.d redis-server disable", "invoke-rc.d --quiet redis-server stop"]),
+])
+def test_only_a_new_service_is_disabled(machine, is_new, folder, calls):
+    (machine.home / folder).mkdir(parents=True)
+    machine.add("redis-server" if not is_new else "cron", folder="etc/init.d")
+    machine.add_package_manager("apt-get")
+    machine.add("apt-get", PACKAGE_MANAGER + '; [ "$2" != install ] || true >"$HOME/etc/init.d/redis-server"')
+    machine.offer("redis-server", "redis-server", REDIS_7, version="5:7.0.15-1")
+    tools = ["systemctl", "update-rc.d", "invoke-rc.d"]
+    for name in ["chromium", *tools]:
+        machine.add(name)
+    machine.setup()
+    assert [call for tool in tools for call in machine.calls(tool)] == (calls if is_new else [])
+
+
+def test_only_packaging_needs_the_tray_headers(machine):
+    machine.add_package_manager("apt-get")
+    machine.add("sudo", "exit 1")
+    machine.add("pkg-config", "case $* in *appindicator*) exit 1 ;; esac")
+    machine.setup("run")
+    contains(machine.setup("package", code=1), "AppIndicator headers")
 
 
 def test_ubuntu_downloads_a_browser_and_its_libraries(machine):
