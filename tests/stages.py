@@ -181,9 +181,12 @@ EXTENDED = [
 ]
 
 STAGES = MAIN + LINT + EXTENDED
+QUICK_LINTS = ["format", "linters", "types", "tidy"]
 GROUPS = {
     "main": [stage.name for stage in MAIN],
     "lint": [stage.name for stage in LINT],
+    "quick-lint": QUICK_LINTS,
+    "slow-lint": [stage.name for stage in LINT if stage.name not in QUICK_LINTS],
     "extended": [stage.name for stage in EXTENDED],
     "quick": ["build", "clippy", "unit", "format", "tidy", "dedup"],
     "npm": ["npm-api", "npm-package", "explore"],
