@@ -8,6 +8,7 @@ import pytest
 from actions.places import HOUR, on
 from attach.servers import onceoverd, rows
 from kit.assertions import contains, same
+from kit.rest import Client
 
 LARGE = {"text": "x" * 300_000}
 
@@ -51,6 +52,19 @@ def test_bunqueue_keeps_options_that_the_job_record_lacks(broker, selected):
         contains(replay(broker, *words, "--data", '{"v":2}')[1], "Created job")
         draft = ui(broker)("draft", id=job)
         same((draft["add"]["dedupHash"], "rebuilt" in str(draft["notes"])), (True, selected == "rebuilt"))
+
+
+@pytest.mark.parametrize("option", ["dependsOn", "repeat"])
+def test_a_dependent_or_repeating_add_is_replayed_by_its_number(broker, option):
+    value = {"dependsOn": ["first"], "repeat": {"every": HOUR}}[option]
+    with broker.connect() as wire:
+        wire.call("PUSH", queue="parts", jobId="first", data={})
+        job = wire.call("PUSH", queue="mail", data={"v": 1}, **{option: value})["id"]
+        contains(replay(broker, job)[1], "belongs to a")
+        contains(replay(broker, "--add", "2")[1], option, "Created job")
+        for copy in (broker.replay(2)["jobId"], Client(broker).good("POST", "/adds/2/replay")["id"]):
+            same(wire.call("GetJob", id=copy)["job"][option], wire.call("GetJob", id=job)["job"][option])
+    same(payloads(broker), [{"v": 1}] * 4)
 
 
 @on("local bullmq6", "local bull4")
@@ -177,6 +191,7 @@ def test_a_bunqueue_flow_is_repaired_and_replayed(broker, scheme):
         wire.call("FAIL", id=wire.call("PULL", queue="mail")["job"]["id"], error="bad payload")
     for words in (["c"], ["--add", "1"], ["--add", "2"]):
         contains(replay(broker, *words)[1], "belongs to a flow")
+    same(Client(broker).ask("POST", "/adds/1/replay")[0], 409)
     child = "mail/c" if scheme else "c"
     edit(ui(broker, scheme), child, {"v": 2})
     broker.stop()

@@ -193,8 +193,10 @@ async fn plan_original(backend: &Guarded, original: OriginalAdd, payload: Option
     original.check(&edits)?;
     let plan = backend.plan_request(&original.request, &edits).await?;
     let mut summary = predicted_sentences(&plan.prediction);
-    if let Some(caveat) = original.caveat.filter(|caveat| payload.is_none() || matches!(caveat, Caveat::Rebuilt(_))) {
-        summary += &format!(" {}", visible_sentence(&caveat.to_string()));
+    for caveat in &original.caveats {
+        if payload.is_none() || !matches!(caveat, Caveat::PayloadOfJob(_) | Caveat::EditedLater) {
+            summary += &format!(" {}", visible_sentence(&caveat.to_string()));
+        }
     }
     let warnings = Warnings::read(backend, &plan, true).await?;
     if let Some(note) = &warnings.redundant {

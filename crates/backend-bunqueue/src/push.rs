@@ -4,7 +4,7 @@ use crate::edit::merged;
 use crate::{Client, ServerKind, parse};
 use bytes::{BufMut, Bytes, BytesMut};
 use onceover_backend::{
-    AddEdits, AddRequest, Error, ErrorKind, NewJob, OriginalAdd, Refusal, RetryDelay, apply_option_edits,
+    AddEdits, AddRequest, Caveat, Error, ErrorKind, NewJob, OriginalAdd, Refusal, RetryDelay, apply_option_edits,
     explain_rejection,
 };
 use onceover_engine::api::command::Command;
@@ -87,15 +87,15 @@ impl Push {
             keep_last: dedup["keepLastIfActive"] == true,
             reschedule: false,
         };
-        let refusal = if self.linked_ids().is_empty() {
-            fields["repeat"].is_object().then_some(Refusal::Scheduled)
-        } else {
-            Some(Refusal::InFlow)
-        };
+        // In a chain, a step's parent ID names the previous step, which is a dependency.
+        let parent = &fields["parentId"];
+        let has_parent = !parent.is_null() && fields["dependsOn"].as_array().is_none_or(|ids| !ids.contains(parent));
+        let refusal = (has_parent || !fields["childrenIds"][0].is_null()).then_some(Refusal::InFlow);
+        let caveats = Vec::from_iter(fields["repeat"].is_object().then_some(Caveat::Repeats));
         let queue = parse::queue(fields["queue"].as_str().unwrap_or_default());
         let request =
             AddRequest { queue, job, options: Some(fields.to_string()), packed: self.data, ..AddRequest::default() };
-        OriginalAdd { request, refusal, has_payload: true, caveat: None, node: None }
+        OriginalAdd { request, refusal, has_payload: true, caveats, node: None }
     }
 }
 

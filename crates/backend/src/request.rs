@@ -81,12 +81,12 @@ pub struct OriginalAdd {
     /// Why the add cannot be replayed on its own.
     pub refusal: Option<Refusal>,
     pub has_payload: bool,
-    pub caveat: Option<Caveat>,
+    pub caveats: Vec<Caveat>,
     /// Set only for a logged add.
     pub node: Option<crate::BatchMember>,
 }
 
-/// What a preview must say about the source of a replay. Displays as sentences.
+/// What a preview must say about the request of a replay. Displays as sentences.
 #[derive(Clone, Debug, PartialEq, Eq, strum::Display)]
 pub enum Caveat {
     #[strum(to_string = "The original request is not available, so the add was rebuilt from job `{0}` as it is now.")]
@@ -97,6 +97,23 @@ pub enum Caveat {
     PayloadOfJob(String),
     #[strum(to_string = "The job's payload was edited later. The replay starts from the original payload.")]
     EditedLater,
+    #[strum(
+        to_string = "The add is linked to other jobs by `dependsOn`. The replay adds only this job of the flow, with the same dependencies."
+    )]
+    Dependent,
+    #[strum(to_string = "The add has `repeat`, so the new job repeats too.")]
+    Repeats,
+}
+
+impl OriginalAdd {
+    /// Returns the refusal that applies unless the user has selected this very add, instead of its job or a list of adds.
+    pub fn refusal_unless_named(&self) -> Option<Refusal> {
+        self.caveats.iter().find_map(|caveat| match caveat {
+            Caveat::Dependent => Some(Refusal::InFlow),
+            Caveat::Repeats => Some(Refusal::Scheduled),
+            _ => None,
+        })
+    }
 }
 
 /// Selects entries of a broker's add log.
@@ -132,7 +149,7 @@ impl Guarded {
         })
     }
 
-    /// Reads a listed add like [`Guarded::original_of_job`], with the same result if the add created that job.
+    /// Reads a listed add like [`Guarded::original_of_job`], with the same request if the add created that job.
     pub fn original_of_add<'a>(&'a self, add: &'a Add, with_data: bool) -> BoxFuture<'a, Result<OriginalAdd>> {
         Box::pin(async move {
             self.capabilities().require(Capability::Replay)?;
@@ -141,8 +158,12 @@ impl Guarded {
                 && let Some(job) = self.job_of(add).await?
             {
                 let creator = self.logged_requests(LogSelection::CreatorOf(&job)).await?.pop();
-                if creator.as_ref().is_some_and(|creator| creator.request.seq == Some(seq)) {
-                    return self.complete_from_job(creator, &job, with_data).await;
+                if let Some(creator) = creator.filter(|creator| creator.request.seq == Some(seq)) {
+                    // The job's links would refuse such an add.
+                    if creator.refusal_unless_named().is_some() {
+                        return self.with_payload_of(creator, &job, with_data).await;
+                    }
+                    return self.complete_from_job(Some(creator), &job, with_data).await;
                 }
             }
             Ok(self.logged_requests(LogSelection::Range(seq, seq)).await?.pop().ok_or(Refusal::NotRecorded)?)
@@ -156,7 +177,7 @@ impl Guarded {
                 return self.job_replay_refusal(&self.stand_in(add).await?).await;
             }
             let original = self.original_of_add(add, false).await?;
-            let has_payload = original.has_payload || matches!(original.caveat, Some(Caveat::PayloadOfJob(_)));
+            let has_payload = original.has_payload || matches!(original.caveats[..], [.., Caveat::PayloadOfJob(_)]);
             Ok(original.refusal.or((!has_payload).then_some(Refusal::NotRecorded)))
         });
         match refusal.await {
@@ -176,15 +197,21 @@ impl Guarded {
     async fn complete_from_job(&self, logged: Option<OriginalAdd>, job: &Job, with_data: bool) -> Result<OriginalAdd> {
         // A job can join a flow after its add.
         let refusal = self.job_replay_refusal(job).await?;
-        let mut original = match logged {
+        let original = match logged {
             Some(logged) => logged,
             None => OriginalAdd {
-                caveat: Some(Caveat::Rebuilt(job.id.clone())),
+                caveats: vec![Caveat::Rebuilt(job.id.clone())],
                 ..self.read(self.backend.rebuild_add(job, with_data)).await?
             },
         };
+        self.with_payload_of(OriginalAdd { refusal: refusal.or(original.refusal), ..original }, job, with_data).await
+    }
+
+    /// Takes the job's payload if the add log has only part of it.
+    async fn with_payload_of(&self, mut original: OriginalAdd, job: &Job, with_data: bool) -> Result<OriginalAdd> {
         if !original.has_payload && original.node.is_some() {
-            original.caveat = Some(Caveat::PayloadOfJob(job.id.clone()));
+            original.caveats.retain(|caveat| *caveat != Caveat::EditedLater);
+            original.caveats.push(Caveat::PayloadOfJob(job.id.clone()));
             if with_data {
                 let stored = self.read(self.backend.rebuild_add(job, true)).await?;
                 original.request.job.data = stored.request.job.data;
@@ -193,7 +220,7 @@ impl Guarded {
             }
         }
         original.request.job_added_at = job.added_at;
-        Ok(OriginalAdd { refusal: refusal.or(original.refusal), ..original })
+        Ok(original)
     }
 
     /// On a server without an add log, the options come from the job that the add created or returned.

@@ -148,6 +148,9 @@ impl Recovery {
         }
         let edits = AddEdits::default();
         original.check(&edits)?;
+        if let Some(refusal) = original.refusal_unless_named() {
+            return Err(refusal.into());
+        }
         let plan = backend.plan_request(&original.request, &edits).await?;
         let decision = plan.prediction.decision;
         if plan.prediction.deletes_unfinished_work() {

@@ -38,13 +38,13 @@ pub async fn draft(source: &dyn DetailSource, seq: Option<u64>, id: Option<Strin
     }
     let request = &original.request;
     let form = add_form::of_request(backend.system(), request).map_err(not_found)?;
-    let caveat = original.caveat.iter().map(|caveat| visible_sentence(&caveat.to_string()));
+    let caveats = original.caveats.iter().map(|caveat| visible_sentence(&caveat.to_string()));
     let mut view = DraftView {
         revision: source.snapshot().revision,
         data_text: request.job.data.clone(),
         data_bytes: data_bytes(request),
         refusal: original.refusal.as_ref().map(ToString::to_string),
-        notes: caveat.chain(notes::of_replay(&form)).collect(),
+        notes: caveats.chain(notes::of_replay(&form)).collect(),
         add: NewAdd { origin: seq.or(request.seq), queue: source.queue_id(&request.queue), data_text: None, ..form },
     };
     let token =

@@ -41,7 +41,7 @@ pub fn original(queue: &QueueName, name: &str, key: Option<&str>, options: &str,
         request: AddRequest { queue: queue.clone(), job, options: Some(options.to_owned()), ..AddRequest::default() },
         refusal: refusals.into_iter().find(|(option, _)| !parsed[option].is_null()).map(|(_, refusal)| refusal),
         has_payload: data.is_some(),
-        caveat: None,
+        caveats: Vec::new(),
         node: None,
     }
 }
@@ -76,7 +76,7 @@ pub async fn logged(servers: &Servers, selection: LogSelection<'_>) -> Result<Ve
     if let (LogSelection::CreatorOf(job), [add]) = (selection, &mut found[..])
         && !job.may_have_data_of(&Job { data: add.request.job.data.as_str().into(), ..Job::default() })
     {
-        add.caveat = Some(Caveat::EditedLater);
+        add.caveats.push(Caveat::EditedLater);
     }
     Ok(found)
 }

@@ -3,7 +3,7 @@
 use super::adds::parse_add;
 use crate::{Client, Push};
 use onceover_backend::record::LoggedRequest;
-use onceover_backend::{Add, BatchMember, Caveat, Error, ErrorKind, LogSelection, OriginalAdd, Refusal};
+use onceover_backend::{Add, BatchMember, Caveat, Error, ErrorKind, LogSelection, OriginalAdd};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -67,11 +67,11 @@ pub fn original_of_logged(seq: u64, logged: LoggedRequest) -> OriginalAdd {
     let mut original = push.into_original();
     original.request.seq = Some(seq);
     original.request.status = logged.status;
-    OriginalAdd {
-        refusal: original.refusal.or(logged.is_in_flow.then_some(Refusal::InFlow)),
-        has_payload: !logged.is_truncated,
-        caveat: logged.is_edited_later.then_some(Caveat::EditedLater),
-        node: Some(node),
-        request: original.request,
+    if logged.is_in_flow && original.refusal.is_none() {
+        original.caveats.push(Caveat::Dependent);
     }
+    if logged.is_edited_later {
+        original.caveats.push(Caveat::EditedLater);
+    }
+    OriginalAdd { has_payload: !logged.is_truncated, node: Some(node), ..original }
 }
