@@ -24,7 +24,6 @@ pub mod rest;
 mod server;
 mod whatif;
 
-pub use crate::adds::actions::add_for_replay;
 pub use crate::admin::http::HttpHost;
 pub use crate::admin::overview::StartupFailure;
 pub use crate::admin::settings::{SaveSettings, SavedSettings, Settings};

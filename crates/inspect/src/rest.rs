@@ -2,22 +2,25 @@
 //!
 //! A `queue` argument is what the caller typed; see [`QueueSystem::selects`]. Each function fails if the queues cannot be read.
 
-use crate::core_backend::CoreBackend;
+use crate::core_backend::{CoreBackend, adds};
 use crate::local_queries::{system_of, unexpected_reply};
 use crate::query::core_access::read_core;
+use crate::query::data::full_payload;
 use crate::query::local_key;
 use crate::server::combine::join_notes;
 use crate::server::redis_lists::record_row;
 use crate::server::redis_lists::{add_row, key_row};
 use crate::{Inspector, LocalServer};
 use onceover_actions::why;
-use onceover_backend::{Backend, BoxFuture, JobState, Key, Queue, QueueName, QueueSystem};
+use onceover_backend::{AddEdits, Backend, BoxFuture, Guarded, JobState, Key, Queue, QueueName, QueueSystem, Refusal};
+use onceover_backend_bunqueue::Push;
 use onceover_backend_view::{Connection, QueueKeyCounts};
 use onceover_broker::observe::prometheus::RedisQueue;
 use onceover_broker::{BrokerHandle, BrokerStatus, CoreView};
 use onceover_connect::ServerUrl;
+use onceover_engine::model::job_spec::Add;
 use onceover_views::api::request::{JobsQuery, QueueQuery};
-use onceover_views::api::result::bad_request;
+use onceover_views::api::result::{add_not_found, bad_request, not_found};
 use onceover_views::api::view::{ApiError, ApiErrorCode, JobRow, Reply};
 use onceover_views::query::limits::PAGE_ROWS_MAX;
 use onceover_views::rows::values::split_qualified_id;
@@ -31,6 +34,8 @@ use std::sync::Arc;
 type Result<T> = std::result::Result<T, ApiError>;
 
 const TITLE: &str = "this broker";
+const SCRIPTED_REPLAY: &str =
+    "This add was sent by BullMQ or Bull. Replay it in the UI, or with `onceoverd replay --add`.";
 
 /// Returns the name to pass to a bunqueue command, or `None` if `queue` is the ID of a BullMQ queue.
 #[must_use]
@@ -279,6 +284,28 @@ pub fn why<'a>(server: &'a LocalServer, queue: &'a str, text: &'a str) -> BoxFut
         }
         answers.sort_by_key(|why| !why.diagnosis.blocked);
         Ok(why::to_json(&answers))
+    })
+}
+
+/// Returns the logged bunqueue add `seq` as a replay sends it. The caller sends it, so that it is answered like any add over HTTP.
+pub fn add_for_replay(broker: &BrokerHandle, seq: u64) -> BoxFuture<'_, Result<Add>> {
+    Box::pin(async move {
+        let refused = |reason: String| ApiError::new(ApiErrorCode::Refused, reason);
+        let find = move |core: &CoreView<'_>| match core.add_log.get(seq) {
+            None if seq > core.add_log.newest_seq() => Err(not_found(format!("Add #{seq} does not exist."))),
+            None => Err(add_not_found(seq)),
+            Some(entry) if entry.scripted().is_some() => Err(refused(SCRIPTED_REPLAY.to_owned())),
+            // There is no preview that could say that the job's payload has been edited.
+            Some(entry) if entry.is_truncated() && full_payload(core, entry).is_none() => {
+                Err(refused(Refusal::NotRecorded.to_string()))
+            }
+            Some(entry) => Ok(adds::describe(entry)),
+        };
+        let listed = read_core(broker, find).await??;
+        let backend = Guarded::in_process(Arc::new(CoreBackend(broker.clone())));
+        let original = backend.original_of_add(&listed, true).await.map_err(|error| refused(error.message))?;
+        original.check(&AddEdits::default()).map_err(|refusal| refused(refusal.to_string()))?;
+        Push::from(&original.request).decode().map_err(|error| refused(error.message))
     })
 }
 

@@ -10,9 +10,9 @@ use axum::response::{IntoResponse, Response};
 use onceover_broker::observe::monitor;
 use onceover_broker::{BrokerDown, CoreView};
 use onceover_engine::api::command::{Command, KeyCommand};
-use onceover_inspect::rest::{Keys, bunqueue_name, explain_adds};
-use onceover_inspect::{add_for_replay, are_stuck};
-use onceover_views::api::view::RefusalCode;
+use onceover_inspect::are_stuck;
+use onceover_inspect::rest::{Keys, add_for_replay, bunqueue_name, explain_adds};
+use onceover_views::api::view::ApiErrorCode;
 use onceover_wire::decode;
 use onceover_wire::request::{Request as Decoded, Systems};
 use serde_json::{Value, json};
@@ -212,8 +212,10 @@ pub async fn replay(
     }
     let seq = param(&params, "seq").parse();
     let seq = seq.map_err(|_| reject(StatusCode::BAD_REQUEST, "seq must be the number of an add"))?;
-    let add = rest.broker.view(move |core| add_for_replay(core, seq)).await?.map_err(|(code, text)| {
-        reject(if code == RefusalCode::Gone { StatusCode::NOT_FOUND } else { StatusCode::CONFLICT }, &text)
+    let add = add_for_replay(&rest.broker, seq).await.map_err(|error| match error.code {
+        ApiErrorCode::NotFound => reject(StatusCode::NOT_FOUND, &error.message),
+        ApiErrorCode::Refused => reject(StatusCode::CONFLICT, &error.message),
+        _ => reject(StatusCode::SERVICE_UNAVAILABLE, &error.message),
     })?;
     let response = run_command(Command::Push { add, replay_of: Some(seq) }, &rest.broker).await?;
     Ok(respond(if response.ok { StatusCode::OK } else { StatusCode::BAD_REQUEST }, &response))

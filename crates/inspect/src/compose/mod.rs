@@ -3,7 +3,8 @@
 pub(crate) mod runs;
 
 use crate::query::core_access::read_core;
-use crate::query::data::{can_replay, full_payload};
+use crate::query::data::full_payload;
+use onceover_backend::Refusal;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::job_spec::Payload;
 use onceover_views::api::result::not_found;
@@ -15,7 +16,7 @@ use onceover_wire::long_integer::{exact_payload, for_each_rounded};
 const DATA_TEXT_BYTES_MAX: usize = 30 * 1024 * 1024;
 
 /// Returns the full payload of a logged add as editable text, or as plain JSON if `plain` is set. Fails with `NotFound`
-/// if the add is no longer in the log or cannot be replayed.
+/// if the add is no longer in the log or its payload was not kept.
 pub async fn data_text(broker: &BrokerHandle, seq: u64, plain: bool) -> Result<Text, ApiError> {
     if let Some(add) = read_core(broker, move |core| core.add_log.get(seq)?.scripted().cloned()).await? {
         let data = add.data.clone().unwrap_or_default();
@@ -35,9 +36,12 @@ pub async fn data_text(broker: &BrokerHandle, seq: u64, plain: bool) -> Result<T
 fn original_payload(core: &CoreView<'_>, seq: u64) -> Result<Option<Payload>, String> {
     let Some(entry) = core.add_log.get(seq) else { return Err(format!("Add #{seq} is no longer in the add log.")) };
     let data = full_payload(core, entry);
-    let status = can_replay(entry, data.is_some());
-    let exact = entry.decided().zip(data).map(|(record, data)| Payload::from(exact_payload(&record.add, &data)));
-    status.reason.map_or(Ok(exact), Err)
+    match entry.decided() {
+        Some(record) if data.is_some() || !entry.is_truncated() => {
+            Ok(data.map(|data| exact_payload(&record.add, &data).into()))
+        }
+        _ => Err(Refusal::NoPayload.to_string()),
+    }
 }
 
 /// Parses the edited payload of a job. Values that are unchanged from `base` keep their encoding, and blank text means

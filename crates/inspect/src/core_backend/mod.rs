@@ -1,7 +1,7 @@
 //! The local broker's bunqueue queues as a backend, so that the UI changes them through the same plans and previews as a connection.
 
 mod add;
-mod adds;
+pub mod adds;
 mod detail_source;
 mod flows;
 mod job;

@@ -1,10 +1,9 @@
 //! Loads, searches and formats the payloads of jobs and logged adds.
 
 use onceover_broker::CoreView;
-use onceover_broker::add_log::{AddEntry, LoggedAdd};
+use onceover_broker::add_log::AddEntry;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job_spec::Payload;
-use onceover_views::api::view::{Action, ActionStatus};
 use onceover_views::text::words;
 
 /// Returns an add's complete payload. If the log truncated it, reads it from the job that the add created, provided
@@ -24,19 +23,4 @@ pub fn full_payload(core: &CoreView<'_>, entry: &AddEntry) -> Option<Payload> {
 /// Returns a job's payload from memory or disk. An unreadable payload is treated as absent.
 pub fn job_data(core: &CoreView<'_>, job: Generation) -> Option<Payload> {
     core.payload_of(core.engine.job_by_generation(job)?).ok().flatten()
-}
-
-/// Returns whether the add can be replayed and, if not, the reason.
-pub fn can_replay(entry: &AddEntry, has_full_payload: bool) -> ActionStatus {
-    let reason = match &entry.add {
-        LoggedAdd::Invalid(_) => Some("This add was invalid and cannot be replayed."),
-        LoggedAdd::Decided(_) if entry.is_truncated() && !has_full_payload => {
-            Some("This add cannot be replayed because only part of its payload was kept.")
-        }
-        LoggedAdd::Decided(_) => None,
-        LoggedAdd::Scripted(_) => {
-            Some("This add was sent by BullMQ or Bull. Replay it in the UI, or with `onceoverd replay --add`.")
-        }
-    };
-    ActionStatus { action: Action::Replay, allowed: reason.is_none(), reason: reason.map(str::to_owned) }
 }
