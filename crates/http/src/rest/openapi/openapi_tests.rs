@@ -28,6 +28,14 @@ fn request_bodies_have_the_fields_of_their_commands() {
 }
 
 #[test]
+fn responses_about_a_queue_can_have_a_note() {
+    let schemas = responses::schemas();
+    for name in ["Done", "Refused", "Added", "AddedBatch", "Key", "KeyPage", "Released", "AddPage"] {
+        assert!(schemas[name]["properties"]["note"].is_object(), "{name}");
+    }
+}
+
+#[test]
 fn the_manual_describes_every_route() {
     let manual = include_str!("../../../../../docs/http.md");
     let commands = ROUTES.iter().map(|route| {

@@ -46,7 +46,13 @@ pub fn common(has_body: bool, has_path_parameters: bool) -> Value {
 /// Builds the schema of a successful response with these fields.
 pub fn done(mut properties: Value, required: &[&str]) -> Value {
     properties["ok"] = json!({ "const": true });
+    properties["note"] = note();
     json!({ "type": "object", "properties": properties, "required": ([&["ok"], required].concat()) })
+}
+
+fn note() -> Value {
+    let description = "What the response leaves out, such as a BullMQ queue with the same name";
+    json!({ "type": ["string", "null"], "description": description })
 }
 
 fn of_type(name: &str) -> Value {
@@ -71,7 +77,7 @@ pub fn schemas() -> Value {
     });
     let key = json!({
         "queue": string, "key": string, "jobId": string, "state": string, "stuck": boolean, "hits": nullable("integer"),
-        "queueId": string, "kind": { "enum": ["key", "job-id"] },
+        "queueId": string, "kind": { "enum": ["key", "job-id"] }, "note": note(),
         "ttl": nullable("integer"), "remainingMs": nullable("integer"), "expiresAt": nullable("integer"), "registeredAt": nullable("integer"),
     });
     let callers = list(&json!({ "type": "object", "properties": { "file": string, "line": integer } }));
@@ -85,7 +91,6 @@ pub fn schemas() -> Value {
     });
     let keys = json!({
         "keys": list(&schema("Key")), "total": integer, "next": { "type": ["integer", "string", "null"] }, "now": integer,
-        "note": nullable("string"),
     });
     let adds = json!({
         "adds": list(&schema("LoggedAdd")), "hasMore": boolean, "oldest": nullable("integer"), "newest": integer, "now": integer,
@@ -96,7 +101,7 @@ pub fn schemas() -> Value {
         "Done": done(json!({}), &[]),
         "Refused": {
             "type": "object",
-            "properties": { "ok": { "const": false }, "error": string, "decision": decision, "decisions": list(&decision) },
+            "properties": { "ok": { "const": false }, "error": string, "decision": decision, "decisions": list(&decision), "note": note() },
             "required": ["ok", "error"],
         },
         "Added": done(json!({ "id": string, "decision": decision, "ignored": list(&string) }), &["id", "decision"]),
