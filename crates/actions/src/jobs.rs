@@ -49,20 +49,15 @@ pub fn past_tense(change: JobChange) -> &'static str {
     }
 }
 
-/// Returns why the job does not allow each of the actions. A backend can still refuse an action that passes this check.
+/// Reads a job's links for those actions that its state and the connection allow.
 ///
 /// # Errors
-/// The job's links cannot be read.
-pub async fn refusals<const N: usize>(
-    backend: &dyn Backend,
-    job: &Job,
-    actions: [JobAction; N],
-) -> Result<[Option<Refusal>; N], Error> {
+/// The links cannot be read.
+pub async fn links_for(backend: &dyn Backend, job: &Job, actions: &[JobAction]) -> Result<JobLinks, Error> {
     let capabilities = backend.capabilities();
-    let open: Vec<JobAction> =
-        actions.into_iter().filter(|action| action.refusal_by_state(&capabilities, job).is_none()).collect();
-    let links = if open.is_empty() { JobLinks::of_state(job.state) } else { backend.links_of(job, &open).await? };
-    Ok(actions.map(|action| action.refusal(&capabilities, job, &links)))
+    let mut open = actions.to_vec();
+    open.retain(|action| action.refusal_by_state(&capabilities, job).is_none());
+    if open.is_empty() { Ok(JobLinks::of_state(job.state)) } else { backend.links_of(job, &open).await }
 }
 
 /// Plans a change to the jobs that allow it. Changes nothing.

@@ -7,7 +7,7 @@
 //! beginning for every page.
 
 use crate::cache::{ListId, ListStart, Row};
-use crate::{Client, parse};
+use crate::{Client, listed_options, parse};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Error, JobState};
 use serde_json::{Value, json};
@@ -33,6 +33,7 @@ pub struct JobList {
     size: PageSize,
     is_at_end: bool,
     uses_cache: bool,
+    with_options: bool,
     /// Whether the cache has been checked for this list.
     has_started: bool,
     cached: Cached,
@@ -66,6 +67,7 @@ impl JobList {
             size: PageSize::new(PAGE_ROWS_MAX),
             is_at_end: false,
             uses_cache,
+            with_options: false,
             has_started: false,
             cached: Cached::default(),
             start: ListStart::default(),
@@ -77,6 +79,12 @@ impl JobList {
     /// Chooses the end to start from. Both servers sort a list by the time of the add.
     pub fn set_oldest_first(&mut self, is_oldest_first: bool) {
         self.id.is_oldest_first = is_oldest_first;
+    }
+
+    /// Summarizes each job's options. Cached rows lack them.
+    pub fn include_options(&mut self) {
+        self.with_options = true;
+        self.uses_cache = false;
     }
 
     pub fn is_at_end(&self) -> bool {
@@ -160,7 +168,13 @@ impl JobList {
     async fn download(&mut self) -> Result<Vec<Row>, Error> {
         let request = |limit| page_request(&self.id, self.offset, limit);
         let page = self.client.connection.query_page(&mut self.size, request).await?;
-        let rows = parse::rows(&page.response["jobs"], Row::new)?;
+        let rows = parse::rows(&page.response["jobs"], |record| {
+            let mut row = Row::new(record)?;
+            if self.with_options {
+                row.job.links.options = listed_options::of_record(record);
+            }
+            Some(row)
+        })?;
         self.is_at_end = (rows.len() as u64) < page.limit;
         self.has_large_rows |= page.was_retried;
         let is_downloaded = |cached: &Row| rows.iter().any(|row| row.job.id == cached.job.id);

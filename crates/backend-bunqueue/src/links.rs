@@ -71,6 +71,7 @@ impl Client {
                 }
                 parents => parents.is_some(),
             };
+            found.has_dependents = needs_search.then(|| awaited.contains_key(&job.id));
             links.push(JobLinks { is_locked: job.state == JobState::Active, is_awaited, ..found });
         }
         Ok(links)

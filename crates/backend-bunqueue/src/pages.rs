@@ -43,11 +43,13 @@ impl Pages<Job> for JobPages {
         if self.list.as_ref().is_none_or(JobList::is_at_end) {
             // A search needs complete values, which the cache does not have.
             let uses_cache = self.query.search.is_none();
-            self.list = lists
-                .pop_front()
-                .map(|(queue, state)| JobList::new(self.client.clone(), queue.name, state, uses_cache));
-            if let Some((list, order)) = self.list.as_mut().zip(self.query.order) {
+            let Some((queue, state)) = lists.pop_front() else { return Ok(None) };
+            let list = self.list.insert(JobList::new(self.client.clone(), queue.name, state, uses_cache));
+            if let Some(order) = self.query.order {
                 list.set_oldest_first(order.is_oldest_first);
+            }
+            if self.query.with_options {
+                list.include_options();
             }
         }
         let Some(list) = &mut self.list else { return Ok(None) };

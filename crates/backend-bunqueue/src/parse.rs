@@ -96,7 +96,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
             has_deferred_add: record.has_deferred_add == Some(true),
             stalls: record.stall_count.unwrap_or(0),
             origin: Some(crate::replay::origin(job)),
-            options: crate::listed_options::of_record(job),
+            options: None,
         },
     })
 }

@@ -80,6 +80,7 @@ pub(crate) fn links(record: &Value) -> JobLinks {
         unsupported: unknown_delay.into_iter().collect(),
         is_locked: false,
         is_awaited: false,
+        has_dependents: None,
         owns_children: false,
         is_next_run: false,
         is_in_group: false,

@@ -95,8 +95,9 @@ impl Connection {
         let has_text = move |entry: &&AddEntry| {
             entry.scripted().is_some_and(|add| [add.key.as_deref(), add.custom_id.as_deref()].contains(&Some(&*text)))
         };
-        let entries =
-            broker.view(|core| Vec::from_iter(core.add_log.iter().filter(has_text).take(WHY_KNOWN_ADDS_MAX).cloned()));
+        let entries = broker.view(|core| {
+            Vec::from_iter(core.add_log.with_identity().filter(has_text).take(WHY_KNOWN_ADDS_MAX).cloned())
+        });
         Ok(entries.await.map_err(broker_down)?.iter().filter_map(|entry| self.convert(entry)).collect())
     }
 }

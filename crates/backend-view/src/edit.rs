@@ -3,9 +3,9 @@
 use crate::connection::Connection;
 use crate::job::load;
 use onceover_actions::adds::compact_payload;
-use onceover_actions::jobs::refusals;
+use onceover_actions::jobs::links_for;
 use onceover_actions::ui::failed_change;
-use onceover_backend::{self as backend, Capability, EditJob, Job, JobAction, JobField};
+use onceover_backend::{self as backend, Backend, Capability, EditJob, Job, JobAction, JobField};
 use onceover_views::api::result::{Outcome, done, refused};
 use onceover_views::api::view::{ActionResult, ApiErrorCode, RefusalCode};
 use onceover_views::text::words::code;
@@ -60,7 +60,8 @@ pub async fn edit_data(connection: &Connection, name: String, mark: &str, text: 
         detail => detail?.job,
     };
     let not_saved = |code, reason: &str| Ok(refused(code, format!("Nothing was saved. {reason}")));
-    if let [Some(refusal)] = refusals(&connection.backend, &job, [JobAction::Edit]).await? {
+    let links = links_for(&connection.backend, &job, &[JobAction::Edit]).await?;
+    if let Some(refusal) = JobAction::Edit.refusal(&connection.backend.capabilities(), &job, &links) {
         return not_saved(RefusalCode::NotPossible, &refusal.to_string());
     }
     let is_unchanged = connection.loaded_payloads.lock().complete(mark) == data_mark(&job);

@@ -17,7 +17,6 @@ use onceover_views::rows::values::split_qualified_id;
 pub async fn open(connection: &Connection, name: &str) -> Result<OpenedJob, ApiError> {
     let mut detail = read(connection, name).await?;
     let logged = add_runs(connection, &mut detail).await?;
-    let is_in_flow = is_in_flow(connection, &detail).await?;
     let cache = connection.cache();
     let job = &detail.job;
     let requeue = crate::requeue::refusal(&detail).map(|reason| ActionStatus::new(Action::Return, Some(reason)));
@@ -25,7 +24,6 @@ pub async fn open(connection: &Connection, name: &str) -> Result<OpenedJob, ApiE
         row: JobRow { disconnected_at: detail.disconnected_at(), ..cache.job_row(job, &parsed(&detail.options)) },
         values: JobValues::from_json(&detail),
         first_wait: FirstWait::from_options(&detail),
-        is_in_flow,
         add_seq: logged.or_else(|| cache.log.creator(job)),
         queue: cache.queues.get(&job.queue).cloned(),
         heartbeat_at: None,
@@ -34,15 +32,6 @@ pub async fn open(connection: &Connection, name: &str) -> Result<OpenedJob, ApiE
         own_actions: Vec::from_iter(requeue),
         detail,
     })
-}
-
-async fn is_in_flow(connection: &Connection, detail: &BackendJob) -> Result<bool, ApiError> {
-    let has_children =
-        !detail.children.is_empty() || detail.has_more_children || !detail.job.links.depends_on.is_empty();
-    if has_children || detail.parent.is_some() {
-        return Ok(true);
-    }
-    Ok(connection.backend.dependents(&[detail.job.link_name()]).await?.iter().any(|jobs| !jobs.is_empty()))
 }
 
 /// Reads a job by its qualified ID.

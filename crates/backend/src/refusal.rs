@@ -28,6 +28,8 @@ pub struct JobLinks {
     pub is_in_flow: bool,
     /// Another job cannot run until this one completes.
     pub is_awaited: bool,
+    /// Whether [`Backend::dependents`](crate::Backend::dependents) has any for the job, if the actions needed that search.
+    pub has_dependents: Option<bool>,
     /// The server's own method for removing the job also removes its children.
     pub owns_children: bool,
     /// A schedule added the job.
@@ -53,6 +55,7 @@ impl JobLinks {
             is_locked: state == JobState::Active,
             is_in_flow: false,
             is_awaited: false,
+            has_dependents: None,
             owns_children: false,
             is_scheduled: false,
             is_next_run: false,

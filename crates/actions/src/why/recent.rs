@@ -112,9 +112,10 @@ pub fn is_relevant(text: &str, add: &Add) -> bool {
 
 /// Returns whether a rule built the key from this value. Such a key is `rule:` and a JSON array of the job name and the values.
 pub fn is_rule_key_with(key: &str, value: &str) -> bool {
-    let Some((_, json)) = key.split_once(':').filter(|_| is_rule_key(key) && key.contains(value)) else {
+    if !is_rule_key(key) || !key.contains(value) {
         return false;
-    };
+    }
+    let json = key.split_once(':').unwrap_or_default().1;
     let is_value = |field: &Value| match field {
         Value::String(text) => text == value,
         other => serde_json::from_str::<Value>(value).is_ok_and(|value| value == *other),

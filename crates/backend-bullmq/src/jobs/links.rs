@@ -86,6 +86,7 @@ async fn read_batch(
         let found = JobLinks {
             is_locked: number(&responses[1]) == Some(1),
             is_in_flow: parent.is_some() || has_children,
+            has_dependents: None,
             owns_children: has_children,
             is_scheduled: schedule.is_some() || job.id.starts_with("repeat:"),
             is_in_group: field(2).is_some(),

@@ -178,9 +178,14 @@ impl AddLog {
         )
     }
 
+    /// Returns the entries that have a key or custom ID, newest first.
+    pub fn with_identity(&self) -> impl Iterator<Item = &AddEntry> {
+        self.keyed.before(u64::MAX)
+    }
+
     /// Returns the adds with this key, newest first. Scans only the newest `scan_max` entries that have a key or custom ID.
     pub fn of_key(&self, queue: &str, key: &str, scan_max: usize) -> impl Iterator<Item = &AddEntry> {
-        let keyed = self.keyed.before(u64::MAX).take(scan_max);
+        let keyed = self.with_identity().take(scan_max);
         keyed.filter(move |entry| entry.queue() == Some(queue) && entry.key() == Some(key))
     }
 

@@ -62,7 +62,8 @@ fn uses_of(core: &CoreView<'_>, text: &str) -> (Vec<QueueName>, Vec<AddEntry>) {
         record.add.custom_id.as_ref() == Some(&id)
             || entry.key().is_some_and(|key| key == text || is_rule_key_with(key, text))
     };
-    let entries: Vec<AddEntry> = core.add_log.iter().filter(has_text).take(WHY_KNOWN_ADDS_MAX).cloned().collect();
+    let entries: Vec<AddEntry> =
+        core.add_log.with_identity().filter(has_text).take(WHY_KNOWN_ADDS_MAX).cloned().collect();
     let listed = core.engine.queues();
     let mut queues: BTreeSet<&str> = entries.iter().filter_map(AddEntry::queue).collect();
     for text in [text].into_iter().chain(bare_text(text)) {

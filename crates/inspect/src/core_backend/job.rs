@@ -35,7 +35,6 @@ pub fn open(core: &CoreView<'_>, job: &Job) -> OpenedJob {
         row: row::row(core, &KeyInspector::new(core), job),
         values: detail::values(core, job, data.as_deref()),
         first_wait: first_wait(job),
-        is_in_flow: core.engine.is_in_flow(job),
         add_seq: core.add_log.creator(job.generation).map(|entry| entry.seq),
         queue: local_queue::find(core, &job.spec.queue),
         heartbeat_at: has_heartbeat.then_some(job.last_heartbeat.0),

@@ -42,7 +42,8 @@ pub fn describe(core: &CoreView<'_>, job: &Job) -> backend::Job {
 
 /// Returns what a removal or a retry of the job would do to other work.
 pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
-    let is_awaited = job.state != StoredState::Completed && core.engine.waiting_for(job).next().is_some();
+    let has_dependents = core.engine.waiting_for(job).next().is_some();
+    let is_awaited = job.state != StoredState::Completed && has_dependents;
     let consequences = [
         job.has_deferred_add().then_some(Consequence::DeletesDeferredAdd),
         is_awaited.then_some(Consequence::LeavesParentWaiting),
@@ -58,6 +59,7 @@ pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
         is_in_flow: job.parent_id().is_some() || !job.children_ids().is_empty() || !job.depends_on().is_empty(),
         // The engine can remove such a job, so this is a consequence instead of a refusal.
         is_awaited: false,
+        has_dependents: Some(has_dependents),
         owns_children: false,
         is_scheduled: job.repeats(),
         is_next_run: false,

@@ -42,7 +42,7 @@ pub fn open(core: &CoreView<'_>, queue: &str, text: &str, is_job_id: bool) -> Op
     (is_job_id || (job.has_custom_id && *job.spec.queue == *queue)).then(|| OpenedKey {
         key: local_key::job_id(core, job, &mut blockers),
         row: job_ids::row(core, job, &mut blockers),
-        adds: core.add_log.iter().filter(has_id).take(KEY_ADDS_MAX).map(with_row).collect(),
+        adds: core.add_log.with_identity().filter(has_id).take(KEY_ADDS_MAX).map(with_row).collect(),
         queue: local_queue::find(core, &job.spec.queue),
         worker: worker(core, &inspector, job),
         expiry_note: Some("Job IDs are shared by all queues. An ID is in use until its job finishes.".to_owned()),

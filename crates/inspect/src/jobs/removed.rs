@@ -220,7 +220,6 @@ pub async fn detail(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiE
         row,
         values: JobValues::from_record(&job, &detail),
         first_wait: FirstWait::from_options(&detail),
-        is_in_flow: false,
         add_seq: Some(job.seq),
         queue: None,
         heartbeat_at: None,

@@ -1,17 +1,26 @@
 //! Builds the drawer of a job.
 
-use crate::jobs::refusals;
+use crate::jobs::links_for;
 use crate::ui::Snapshot;
 use crate::ui::details::job_values::{JobValues, errors, parsed};
 use crate::ui::details::lifecycle::{FirstWait, lifecycle};
 use crate::ui::details::{DetailSource, with_others};
 use onceover_backend::{
-    self as backend, Backend, BoxFuture, Capability, JobAction, JobChange, JobState, Queue, System,
+    self as backend, Backend, BoxFuture, Capability, Job, JobAction, JobChange, JobLinks, JobState, Queue, System,
 };
 use onceover_views::api::view::{Action, ActionStatus, ApiError, BlockingJob, JobDetail, JobRow, TimeEntry};
 use onceover_views::rows::lifecycle::edit_spans;
 use onceover_views::text::blocker::{self, FailedJob};
 use onceover_views::text::queue::job_note;
+
+const ACTIONS: [(Action, JobAction); 6] = [
+    (Action::Retry, JobAction::Change(JobChange::Retry)),
+    (Action::Promote, JobAction::Change(JobChange::Promote)),
+    (Action::Remove, JobAction::Change(JobChange::Remove)),
+    (Action::Replay, JobAction::Replay),
+    (Action::Edit, JobAction::Edit),
+    (Action::Return, JobAction::Change(JobChange::Requeue)),
+];
 
 /// What a source knows about a job.
 pub struct OpenedJob {
@@ -19,7 +28,6 @@ pub struct OpenedJob {
     pub row: JobRow,
     pub values: JobValues,
     pub first_wait: FirstWait,
-    pub is_in_flow: bool,
     /// The add that created the job.
     pub add_seq: Option<u64>,
     pub queue: Option<Queue>,
@@ -34,9 +42,12 @@ pub fn open(source: &dyn DetailSource, id: String) -> BoxFuture<'_, Result<JobDe
     Box::pin(async move {
         let revision = source.snapshot().revision;
         let opened = source.read_job(&id).await?;
-        let statuses = action_statuses(source.backend(), &opened).await;
+        let backend = source.backend();
+        let links = links_for(backend, &opened.detail.job, &ACTIONS.map(|(_, action)| action)).await;
+        let in_flow = is_in_flow(backend, &opened.detail, links.as_ref().ok()).await?;
+        let statuses = action_statuses(backend, &opened.detail.job, &links, in_flow);
         let blocker = find_blocker(source, &opened).await;
-        let mut view = describe(opened, &Snapshot { revision, ..source.snapshot() });
+        let mut view = JobDetail { in_flow, ..describe(opened, &Snapshot { revision, ..source.snapshot() }) };
         view.can = with_others(view.can, statuses);
         if let Some(seq) = view.add_seq
             && let Ok(add) = source.listed_add(seq).await
@@ -77,7 +88,7 @@ pub fn describe(opened: OpenedJob, &Snapshot { revision, now }: &Snapshot) -> Jo
         times: times.collect(),
         life: lifecycle(&detail, opened.first_wait, now),
         edits: edit_spans(&detail.edits),
-        in_flow: opened.is_in_flow,
+        in_flow: false,
         generation: opened.generation,
         data_mark: opened.data_mark,
         add_seq: opened.add_seq,
@@ -126,27 +137,39 @@ async fn find_blocker(source: &dyn DetailSource, opened: &OpenedJob) -> Result<O
     Ok(Some(blocker::describe(&blocker, failed)))
 }
 
-/// Returns the actions on a job, each disabled with its reason if it would be refused or that cannot be checked.
-async fn action_statuses(backend: &dyn Backend, opened: &OpenedJob) -> Vec<ActionStatus> {
-    let job = &opened.detail.job;
-    let actions = [
-        (Action::Retry, JobAction::Change(JobChange::Retry)),
-        (Action::Promote, JobAction::Change(JobChange::Promote)),
-        (Action::Remove, JobAction::Change(JobChange::Remove)),
-        (Action::Replay, JobAction::Replay),
-        (Action::Edit, JobAction::Edit),
-        (Action::Return, JobAction::Change(JobChange::Requeue)),
-    ];
-    let reasons = match refusals(backend, job, actions.map(|(_, action)| action)).await {
-        Ok(refusals) => refusals.map(|refusal| Some(refusal?.to_string())),
-        Err(error) => std::array::from_fn(|_| Some(error.message.clone())),
-    };
-    let mut statuses = Vec::new();
-    for ((action, _), reason) in actions.into_iter().zip(reasons) {
-        statuses.push(ActionStatus::new(action, reason));
+async fn is_in_flow(
+    backend: &dyn Backend,
+    detail: &backend::JobDetail,
+    links: Option<&JobLinks>,
+) -> backend::Result<bool> {
+    let has_children = !detail.children.is_empty() || detail.has_more_children;
+    if has_children || detail.parent.is_some() || !detail.job.links.depends_on.is_empty() {
+        return Ok(true);
     }
-    if opened.is_in_flow {
-        let unsupported = backend.capabilities().reason(Capability::RemoveFlow).map(str::to_owned);
+    match links.and_then(|links| links.has_dependents) {
+        Some(has_dependents) => Ok(has_dependents),
+        None => Ok(backend.dependents(&[detail.job.link_name()]).await?.iter().any(|jobs| !jobs.is_empty())),
+    }
+}
+
+/// Returns the actions on a job, each disabled with its reason if it would be refused or that cannot be checked.
+fn action_statuses(
+    backend: &dyn Backend,
+    job: &Job,
+    links: &backend::Result<JobLinks>,
+    is_in_flow: bool,
+) -> Vec<ActionStatus> {
+    let capabilities = backend.capabilities();
+    let mut statuses = Vec::new();
+    for (shown, action) in ACTIONS {
+        let reason = match links {
+            Ok(links) => action.refusal(&capabilities, job, links).map(|refusal| refusal.to_string()),
+            Err(error) => Some(error.message.clone()),
+        };
+        statuses.push(ActionStatus::new(shown, reason));
+    }
+    if is_in_flow {
+        let unsupported = capabilities.reason(Capability::RemoveFlow).map(str::to_owned);
         let active = (job.state == JobState::Active).then(|| "The job is active.".to_owned());
         statuses.push(ActionStatus::new(Action::RemoveFlow, unsupported.or(active)));
     }
