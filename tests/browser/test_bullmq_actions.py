@@ -49,6 +49,22 @@ def test_run_a_schedule_and_requeue_its_job(page, do):
     until("the job waits", lambda: do("state", id=job) == "waiting")
 
 
+def test_edit_a_replay_as_json(page, do):
+    do("send", data={"v": 1}, options={"attempts": 3, "keepLogs": 5})
+    page.show("adds")
+    page.at("adds.row").click()
+    page.at("adds.replay").click()
+    page.at("composer.tab.json").click()
+    expect(page.at("composer.json")).to_contain_text('"attempts": 3')
+    page.at("composer.json").get_by_test_id("editor").click()
+    page.page.keyboard.press("Control+a")
+    page.page.keyboard.insert_text('{"name": "send", "data": {"v": 2}, "opts": {"attempts": 3, "priority": 4}}')
+    page.at("composer.send").click()
+    expect(page.at("adds.row")).to_have_count(2)
+    options = {option["name"]: option["value"] for option in page.broker.rpc({"type": "add", "seq": 2})["asked"]}
+    same(options, {"attempts": "3", "keepLogs": "5", "priority": "4"})
+
+
 def test_remove_and_replay_a_flow(page, do):
     root = do("flow", tree={"name": "order", "queueName": "mail", "children": [{"name": "charge", "queueName": "parts"}]})
     do("fail", "parts", id=do("take", "parts"))

@@ -127,10 +127,15 @@ export function commandText(add: NewAdd, extraFields: Options = {}): string {
     ...extraFields,
     ...wireOptions(add),
   };
-  const members = Object.entries(command)
-    .filter(([name, value]) => value !== undefined || (name === 'data' && add.dataText?.trim()))
+  return withPayload(command, add.dataText);
+}
+
+/** Writes an object as JSON, with `dataText` in place of its `data` field. */
+export function withPayload(fields: Options, dataText: string | null): string {
+  const members = Object.entries(fields)
+    .filter(([name, value]) => value !== undefined || (name === 'data' && dataText?.trim()))
     .map(([name, value]) => {
-      const text = name === 'data' ? (add.dataText ?? '').trim() : JSON.stringify(value, null, 2);
+      const text = name === 'data' ? (dataText ?? '').trim() : JSON.stringify(value, null, 2);
       return `  ${JSON.stringify(name)}: ${text.replace(/\n/g, '\n  ')}`;
     });
   return plainJson(`{\n${members.join(',\n')}\n}`);

@@ -19,9 +19,7 @@
   import { count, plural } from '../lib/format';
   import { ask, live } from '../lib/live.svelte';
   import { mayChange } from '../lib/places.svelte';
-  import { isBullMq } from '../lib/queueId';
   import { currentTarget } from '../lib/route.svelte';
-  import { connectedSystem } from '../lib/system';
   import CodeTab from './CodeTab.svelte';
   import JobForm from './JobForm.svelte';
   import JsonTab from './JsonTab.svelte';
@@ -55,12 +53,6 @@
   const canSend = $derived(supports('addJobs') && !live.readOnly);
   const { isReplay, original } = $derived(composer);
   const isSeries = $derived(composer.times > 1 && supports('loadRuns', composer.draft.queue));
-  /** The tab edits an Onceover command, whose defaults would replace the original options of another server. */
-  const hasJsonTab = $derived(
-    canSend &&
-      !isBullMq(composer.draft.queue) &&
-      (!isReplay || (connectedSystem(composer.draft.queue) ?? 'onceover') === 'onceover'),
-  );
   const problem = $derived(Object.values(composer.problems)[0]);
   const title = $derived(!canSend ? 'Generate code to add a job' : isReplay ? 'Replay add' : 'Add job');
   const { blockingKey, blockingJob, isSafeToUnblock } = $derived<Partial<DryRun>>(
@@ -171,7 +163,7 @@
     <Segmented
       label="Editor view"
       testid="composer.tab"
-      options={TABS.filter(({ value }) => value !== 'json' || composer.tab === 'json' || hasJsonTab)}
+      options={TABS.filter(({ value }) => value !== 'json' || composer.tab === 'json' || canSend)}
       bind:value={composer.tab}
     />
   </div>

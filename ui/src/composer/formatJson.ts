@@ -1,5 +1,7 @@
 // Lays a JSON text out over lines without touching anything else: numbers, escapes and the order of members stay as written.
 
+export const jsonTokens = (text: string): string[] => text.match(/"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g) ?? [];
+
 /** The text with two spaces per level; null when it is not JSON. */
 export function formatJson(text: string): string | null {
   try {
@@ -7,7 +9,7 @@ export function formatJson(text: string): string | null {
   } catch {
     return null;
   }
-  const tokens = text.match(/"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g) ?? [];
+  const tokens = jsonTokens(text);
   let out = '';
   let depth = 0;
   const line = () => `\n${'  '.repeat(depth)}`;
