@@ -142,8 +142,13 @@ def ask_rest(facts: Facts, broker: Broker, suffix: str, questions: Questions) ->
     for row in keys:
         report("key", Item(row["queue"], row["key"]), owner=row["jobId"], stuck=row["stuck"], expires=row["expiresAt"] is not None)
     _, page = http.ask("GET", f"/jobs?{urlencode({'system': 'all', 'filter': questions.filter})}")
-    report("jobs", questions.filter, listed=page.get("error") or items(page["jobs"], "id"))
-    for row in page.get("jobs", []):
+    jobs = page.get("jobs", [])
+    # A slow search ends its page early.
+    while page.get("next"):
+        page = get("/jobs", filter=questions.filter, after=page["next"])
+        jobs += page["jobs"]
+    report("jobs", questions.filter, listed=page.get("error") or items(jobs, "id"))
+    for row in jobs:
         report("job", Item(row["queue"], row["id"]), name=row["name"], state=row["state"], key=row["key"])
     adds = get("/adds", after=0)["adds"]
     report("adds", count=len(adds))
