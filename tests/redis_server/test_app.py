@@ -179,3 +179,20 @@ def test_a_blocked_parents_id_is_not_listed_as_released_automatically(page):
         expect(page.at("keys.row", key="rep-1")).to_contain_text(text)
     expect(page.page.get_by_text("Blocked by a flow")).to_be_visible()
     expect(page.page.get_by_text("not known to be stuck")).to_have_count(0)
+
+
+def test_a_connection_also_writes_bull_programs(page, redis, bullmq):
+    bullmq.ask("send", "bull4", "shop", "mail")
+    page.at("header.places").wait_for()
+    page.page.keyboard.press("Control+o")
+    page.at("connect.address").fill(redis.url)
+    page.at("connect.look").click()
+    page.at("header.changes").wait_for()
+    for testid in ("nav.jobs", "jobs.row", "jobs.actions", "jobs.code"):
+        page.at(testid).click()
+    run_program(page.at("code.text").inner_text().replace("from 'bull'", "from 'bull4'"))
+    same(bullmq.ask("state", "bull4", "shop", "mail", id="2"), "waiting")
+    page.at("code.dialog").get_by_role("button", name="Close").click()
+    for testid in ("jobs.actions", "jobs.replay", "composer.tab.code"):
+        page.at(testid).click()
+    expect(page.at("composer.code")).to_contain_text("from 'bull'")

@@ -51,4 +51,8 @@ blockingJob?: string,
 /**
  * Whether releasing `blockingKey` or removing `blockingJob` can neither repeat work nor lose any.
  */
-isSafeToUnblock: boolean, };
+isSafeToUnblock: boolean, 
+/**
+ * Set for an existing queue on Redis.
+ */
+isBull?: boolean, };

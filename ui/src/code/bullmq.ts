@@ -15,6 +15,8 @@ export interface BullmqAdd {
   options: Options;
   /** Comments for the program. */
   notes: string[];
+  /** Whether the stored options are those of Bull. */
+  isBull?: boolean;
 }
 
 const DEFAULT_PREFIX = 'bull';

@@ -38,7 +38,7 @@ async function show(queue: string, read: () => Promise<BullmqAdd>): Promise<void
   const target = currentTarget();
   try {
     const [add] = await Promise.all([read(), refreshLibrary(queue)]);
-    const { address = '', isBull } = codeTarget('bullmq', queue);
+    const { address = '', isBull = add.isBull } = codeTarget('bullmq', queue);
     const text = bullmqProgram(add, address, isBull);
     if (target === currentTarget()) remoteCode.text = text;
   } catch (reason) {
@@ -64,8 +64,6 @@ async function readJob(id: string): Promise<BullmqAdd> {
   const { queue, name, options } = JSON.parse(record.text) as { queue: string; name: string; options: Options | null };
   if (!options) throw new Error('The job has no valid options.');
   // Bull stores these three defaults with every job. BullMQ stores only `attempts`.
-  if (!isBullMq(id) && ['attempts', 'delay', 'timestamp'].every((option) => option in options)) {
-    throw new Error('This job was added by Bull 3 or 4. Code generation supports only BullMQ.');
-  }
-  return { queue, name, dataText: data.text, ...fromStoredOptions(options) };
+  const isBull = ['attempts', 'delay', 'timestamp'].every((option) => option in options);
+  return { queue, name, dataText: data.text, isBull, ...fromStoredOptions(options) };
 }

@@ -19,8 +19,10 @@
   const code = $derived.by(() => {
     try {
       const add = $state.snapshot(composer.draft);
+      // A connection's queue list does not name libraries.
+      const target = { isBull: !!composer.dry?.isBull, ...codeTarget(system, add.queue) };
       return {
-        text: programFor(codeTarget(system, add.queue), language, { ...add, queue: queueLabel(add.queue) }),
+        text: programFor(target, language, { ...add, queue: queueLabel(add.queue) }),
         error: '',
       };
     } catch (reason) {

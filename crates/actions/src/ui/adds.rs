@@ -131,6 +131,10 @@ pub async fn dry_run(source: &dyn DetailSource, add: &NewAdd) -> Result<DryRun, 
     if !has_queue {
         let id = source.queue_id(&plan.request.queue);
         view.notes.push(format!("Queue {} does not exist yet. This add will create it.", code(queue_name(&id))));
+    } else if source.backend().system().is_on_redis() {
+        // The queue of a replay may have been deleted.
+        let policy = source.backend().policy(&plan.request.queue.to_string()).await;
+        view.is_bull = policy.ok().map(|policy| policy.system == System::Bull);
     }
     let Some(held) = &prediction.held else { return Ok(view) };
     let owner = held.owner.as_ref().map(|owner| owner.id.clone());

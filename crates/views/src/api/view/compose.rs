@@ -81,6 +81,10 @@ pub struct DryRun {
     /// Whether releasing `blockingKey` or removing `blockingJob` can neither repeat work nor lose any.
     #[serde(default)]
     pub is_safe_to_unblock: bool,
+    /// Set for an existing queue on Redis.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub is_bull: Option<bool>,
 }
 
 /// The held key that would keep an add from creating a job.
