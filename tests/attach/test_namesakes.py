@@ -98,6 +98,8 @@ def test_other_libraries_and_workers_are_named(broker, redis, is_local):
             contains("".join(output), CONVEYOR)
         with Mcp("mcp", address) as mcp:
             contains(mcp.call("list_queues")[1], CONVEYOR, worker["address"])
+        for path in ("/queues", "/jobs", "/deduplication-keys") if is_local else ():
+            contains(rest.Client(broker).good("GET", f"{path}?system=all")["note"], CONVEYOR)
         ui = SimpleNamespace(rpc=lambda kind: broker.rpc({"type": kind}), wait=until) if is_local else connect(broker, redis)
         ui.wait("the library is named", lambda: CONVEYOR in ui.rpc("overview").get("otherLibraries", ""))
         ui.wait("the worker is listed", lambda: worker["address"] in str(ui.rpc("queues")["rows"]))

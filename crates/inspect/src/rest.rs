@@ -70,6 +70,12 @@ pub fn queues(server: &LocalServer) -> BoxFuture<'_, Result<Vec<Value>>> {
     })
 }
 
+/// Names the job libraries whose data a list of all queues leaves out.
+pub async fn other_libraries_note(server: &LocalServer) -> Result<Option<String>> {
+    let libraries = server.databases().await?.values().flat_map(|connection| connection.other_libraries()).collect();
+    Ok(onceover_backend::other_libraries::note(&libraries))
+}
+
 pub fn schedules(server: &LocalServer) -> BoxFuture<'_, Result<Vec<Value>>> {
     Box::pin(async move {
         let mut rows = Vec::new();
@@ -141,6 +147,9 @@ impl Keys {
                 }
             }
             keys.sources.push((system, connection, selected));
+        }
+        if queue.is_none() {
+            keys.note = join_notes([keys.note, other_libraries_note(server).await?]);
         }
         Ok(keys)
     }
@@ -245,6 +254,9 @@ pub fn jobs<'a>(inspector: &'a Inspector, systems: Systems, query: &'a JobsQuery
                 next = Some(json!([source, page.next]));
                 break;
             }
+        }
+        if queue.is_none() {
+            notes.push(other_libraries_note(server).await?);
         }
         Ok(json!({ "jobs": rows, "next": next.map(|next| next.to_string()), "note": join_notes(notes) }))
     })

@@ -70,6 +70,9 @@ pub async fn list(rest: &Rest, cmd: &str, uri: &Uri) -> Result<Response, Rejecti
         _ => {
             let names = redis::queues(&rest.server).await?.iter_mut().map(|queue| queue["name"].take()).collect();
             extend(&mut body["queues"], systems, names);
+            if let Some(note) = redis::other_libraries_note(&rest.server).await? {
+                body["note"] = note.into();
+            }
         }
     }
     success(body)
