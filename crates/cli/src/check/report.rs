@@ -12,8 +12,8 @@ use onceover_args::check::CheckOptions;
 use onceover_backend::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_TIME, metered};
 use onceover_backend::runs::EVIDENCE_MS;
 use onceover_backend::{
-    AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobIdScope, Key, Omission, Queue, QueueIdentity,
-    QueueName, QueueSystem, System,
+    Add, AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobIdScope, Key, KeyKind, Omission, Queue,
+    QueueIdentity, QueueName, QueueSystem, System,
 };
 use onceover_connect::{AllQueues, ServerUrl};
 use onceover_views::rows::finding::{Code, Span};
@@ -109,7 +109,7 @@ struct Checker<'a> {
     deadline: Option<Instant>,
     now: i64,
     queues: BTreeMap<QueueName, Queue>,
-    keys: BTreeMap<QueueName, Vec<Key>>,
+    keys: BTreeMap<QueueName, BTreeMap<(KeyKind, String), Key>>,
     patterns: BTreeMap<QueueName, Patterns>,
     report: Report,
     lines: Lines,
@@ -161,7 +161,8 @@ pub async fn read_within(
     checker.check_missing_queues();
     checker.check_server().await?;
     progress("");
-    if server.system() != System::Onceover && checker.report.queues > 0 {
+    let has_add_log = server.system() == System::Onceover || server.capabilities().supports(Capability::AddClient);
+    if !has_add_log && checker.report.queues > 0 {
         checker.note(
             Weight::None,
             "Lost changes and unknown options were not checked, because only an Onceover broker records them."
@@ -242,7 +243,7 @@ impl Checker<'_> {
         self.read_all(&mut list, |checker, key| {
             checker.patterns.entry(key.queue.clone()).or_default().record_key(&key.key);
             if patterns::is_notable(&key) {
-                checker.keys.entry(key.queue.clone()).or_default().push(key);
+                checker.keys.entry(key.queue.clone()).or_default().insert((key.kind, key.key.clone()), key);
             }
         })
         .await
@@ -296,6 +297,7 @@ impl Checker<'_> {
                     self.lines.record(add);
                 }
                 self.patterns.entry(add.queue.clone()).or_default().record_add(add, self.now);
+                self.record_blocked_add(add);
             }
             if self.scope.as_ref().is_some_and(|scope| scope.has_reached_start) {
                 break;
@@ -319,6 +321,17 @@ impl Checker<'_> {
             self.note(Weight::Missing, text);
         }
         Ok(())
+    }
+
+    /// Settles the doubt about a job ID. At a broker's Redis address, only the adds show what the ID has blocked.
+    fn record_blocked_add(&mut self, add: &Add) {
+        if let Some(id) = add.held_key.as_ref().filter(|key| key.kind == KeyKind::JobId && key.is_stuck())
+            && !add.existing_state.is_some_and(|state| state.is_unfinished())
+            && let Some(keys) = self.keys.get_mut(&id.queue)
+            && let Some(listed) = keys.get_mut(&(id.kind, id.key.clone()))
+        {
+            listed.duplicates = listed.duplicates.or(id.duplicates);
+        }
     }
 
     /// A broker stops listing a bunqueue queue that has no jobs, and a key can outlive its queue.
@@ -389,7 +402,7 @@ impl Checker<'_> {
         let keys = self.keys.remove(&queue.name).unwrap_or_default();
         let judgment = patterns::judge(&Facts {
             queue,
-            keys: &Vec::from_iter(&keys),
+            keys: &Vec::from_iter(keys.values()),
             found: &found,
             found_until: self.now,
             counted_streaks: &[],
