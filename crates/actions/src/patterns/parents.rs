@@ -44,7 +44,8 @@ pub async fn read(
     {
         jobs.extend(page.rows.into_iter().map(|job| (job.added_at.max(job.started_at), job.id)));
     }
-    jobs.retain(|(added_at, _)| *added_at > completed_at);
+    // A worker takes its next job in the millisecond in which it completes one.
+    jobs.retain(|(added_at, _)| added_at.is_some() && *added_at >= completed_at);
     jobs.sort();
     let Some((_, oldest)) = jobs.first().cloned() else { return Ok(None) };
     let mut blockers = Vec::new();

@@ -4,7 +4,7 @@ use super::judge::{Facts, Judgment, Weight};
 use super::{counted, naming};
 use onceover_backend::record::RunOutcome;
 use onceover_backend::runs::{EVIDENCE_MS, EndedRun};
-use onceover_backend::{JobState, QueueStatus, join_list};
+use onceover_backend::{JobState, Progress, QueueStatus, join_list};
 use onceover_views::rows::finding::{Code, Finding, NextStep, Span, quoted};
 use onceover_views::text::queue_health::{elapsed, explain};
 use onceover_views::text::words::{code, count, plural};
@@ -70,6 +70,14 @@ fn common_error(runs: &[&EndedRun]) -> String {
     format!("{} with {}", if is_all { "" } else { ", most often" }, code(error))
 }
 
+/// Returns whether the workers are still spending their time on these unsuccessful runs, while a job has been due for too long.
+fn holds_up_backlog(runs: &[&EndedRun], facts: &Facts<'_>) -> bool {
+    let recent = || runs.iter().filter(|run| !facts.is_too_long(run.at));
+    let is_late = facts.queue.ready_since(facts.now).is_some_and(|at| facts.is_too_long(at));
+    let has_progress = facts.queue.timing.progress != Progress::None || recent().any(|run| run.has_progress);
+    is_late && runs.len() > 1 && recent().next().is_some() && !has_progress
+}
+
 /// The runs since a queue's last completed job.
 #[derive(Default)]
 struct Attempts<'a> {
@@ -77,6 +85,8 @@ struct Attempts<'a> {
     failed_jobs: u64,
     /// The [setbacks] of the jobs that will run again.
     retries: u64,
+    /// See [`holds_up_backlog`].
+    has_backlog: bool,
 }
 
 impl<'a> Attempts<'a> {
@@ -88,14 +98,15 @@ impl<'a> Attempts<'a> {
             }
         }
         let has_unfinished = facts.queue.counts.iter().any(|(state, count)| state.is_unfinished() && *count > 0);
-        let mut attempts = Attempts::default();
+        let all: Vec<&EndedRun> = jobs.values().flatten().copied().collect();
+        let mut attempts = Attempts { has_backlog: holds_up_backlog(&all, facts), ..Attempts::default() };
         // Several jobs can have had the same ID.
         for runs in jobs.values().flat_map(|runs| runs.split_inclusive(|run| run.is_final)) {
             if runs.iter().any(|run| run.is_final) {
                 attempts.failed_jobs += 1;
             } else if has_unfinished && setbacks(runs, facts) > 0 {
                 attempts.retries = attempts.retries.saturating_add(setbacks(runs, facts));
-            } else {
+            } else if !attempts.has_backlog {
                 continue;
             }
             attempts.runs.extend(runs);
@@ -105,7 +116,7 @@ impl<'a> Attempts<'a> {
     }
 
     fn is_outage(&self) -> bool {
-        self.failed_jobs.saturating_add(self.retries) >= RUNS_MIN
+        self.has_backlog || self.failed_jobs.saturating_add(self.retries) >= RUNS_MIN
     }
 }
 
@@ -121,6 +132,7 @@ pub fn no_completions(facts: &Facts<'_>, status: QueueStatus, judgment: &mut Jud
     let asked_at = attempts.runs.iter().map(|run| run.since).min();
     let since = asked_at.max(completed_at).max(history.unrecorded_until).unwrap_or(facts.now);
     let has_lasted = facts.is_too_long(since) || (history.is_truncated && runs >= OUTAGE_RUNS);
+    let obstacle = || held_by_limit(facts, status, completed_at).or_else(|| super::parents::judge(facts));
     let Some(last) = attempts.runs.last().filter(|last| has_lasted && facts.now - last.at <= EVIDENCE_MS) else {
         let all = Attempts::after(completed_at, facts);
         let is_recent = all.runs.last().is_some_and(|last| facts.now - last.at <= EVIDENCE_MS);
@@ -131,12 +143,16 @@ pub fn no_completions(facts: &Facts<'_>, status: QueueStatus, judgment: &mut Jud
             );
             judgment.doubt(Code::NoCompletions, Weight::Partial, text);
         }
-        judgment.findings.extend(held_by_limit(facts, status, completed_at).or_else(|| super::parents::judge(facts)));
+        judgment.findings.extend(obstacle());
         return;
     };
-    // The next attempt of a job that has failed once or twice is not yet due.
-    if !attempts.is_outage() && attempts.failed_jobs == 0 {
-        return;
+    if !attempts.is_outage() {
+        let obstacle = obstacle();
+        // The next attempt of a job that has failed once or twice is not yet due.
+        if attempts.failed_jobs == 0 || obstacle.as_ref().is_some_and(|finding| finding.is_error) {
+            judgment.findings.extend(obstacle);
+            return;
+        }
     }
     let problem =
         format!("No job has completed for at least {}. {}", elapsed(since, facts.now), describe(&attempts.runs));
@@ -266,3 +282,7 @@ pub fn disconnected_workers(facts: &Facts<'_>) -> Option<Finding> {
         ..Finding::warning(Code::WorkerDisconnected, problem, "If the worker does not reconnect, requeue its jobs.")
     })
 }
+
+#[cfg(test)]
+#[path = "runs_tests.rs"]
+mod runs_tests;
