@@ -74,10 +74,14 @@ impl Client {
 fn sampled_job(job: &Value) -> Option<SampledJob> {
     let time = |field| parse::timestamp(&job[field]);
     let mut ready_at = time("runAt")?;
+    let timeline = job["timeline"].as_array().map(Vec::as_slice).unwrap_or_default();
+    let step_time = |step: &Value| parse::timestamp(&step["timestamp"]);
+    let starts = || timeline.iter().filter(|step| step["state"] == "active").filter_map(step_time);
+    let last_run = timeline.windows(2).rfind(|steps| steps[0]["state"] == "active");
     // A job becomes ready again when its last child completes, or its worker disconnects.
-    for step in job["timeline"].as_array().into_iter().flatten().skip(1) {
+    for step in timeline.iter().skip(1) {
         if step["state"] == "waiting" || step["state"] == "prioritized" {
-            ready_at = ready_at.max(parse::timestamp(&step["timestamp"]).unwrap_or(ready_at));
+            ready_at = ready_at.max(step_time(step).unwrap_or(ready_at));
         }
     }
     Some(SampledJob {
@@ -89,15 +93,13 @@ fn sampled_job(job: &Value) -> Option<SampledJob> {
         },
         added_at: time("createdAt")?,
         ready_at,
-        started_at: time("startedAt").or_else(|| last_start(job)),
+        started_at: time("startedAt").or_else(|| starts().next_back()),
+        tried_since: starts().next(),
+        // A disconnect adds no step, but sets the heartbeat.
+        returned_at: last_run.and_then(|steps| step_time(&steps[1])).max(starts().next().and(time("lastHeartbeat"))),
         stalls: job["stallCount"].as_u64().unwrap_or(0),
         priority: job["priority"].as_i64().unwrap_or(0),
         is_lifo: job["lifo"] == true,
         progress: if job["progress"].as_f64() > Some(0.0) { Progress::Untimed } else { Progress::None },
     })
-}
-
-fn last_start(job: &Value) -> Option<i64> {
-    let step = job["timeline"].as_array()?.iter().rfind(|step| step["state"] == "active")?;
-    parse::timestamp(&step["timestamp"])
 }

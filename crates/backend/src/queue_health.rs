@@ -20,7 +20,7 @@ pub enum QueueStatus {
     /// See [`Queue::stranded`].
     PartlyResumed,
     NoWorkers,
-    /// An old job keeps stalling and starting again.
+    /// A job has kept stalling and starting again for too long.
     Stalling,
     /// A job has been active for too long.
     LongRunning,
@@ -149,7 +149,7 @@ impl Queue {
         if self.stranded > 0 {
             return QueueHealth::stuck(QueueStatus::PartlyResumed, held_up_since);
         }
-        let stalling_since = clock.too_long(timing.stalling.as_ref().map(|job| job.added_at));
+        let stalling_since = clock.too_long(timing.stalling.as_ref().map(|job| job.since));
         // A stalling job also has an expired lock for part of the time.
         let may_have_worker = self.workers.is_none() && timing.is_abandoned && stalling_since.is_some();
         if self.lacks_worker(clock) && !may_have_worker {
@@ -199,11 +199,12 @@ impl Queue {
         let timing = &self.timing;
         let since = earliest(self.ready_since(clock.now), timing.active_since).max(timing.moved_at);
         let held_up_since = clock.too_long(since);
+        let absent_since = since.max(timing.busy_until);
         let is_stuck = since.is_none()
             || held_up_since.is_some()
             || (timing.has_never_run && clock.is_default)
-            || clock.has_lasted(since.max(timing.unrecorded_until), clock.restart_ms);
-        let gap = (!is_stuck && clock.has_lasted(since, clock.restart_ms)).then_some(Gap::History);
+            || clock.has_lasted(absent_since.max(timing.unrecorded_until), clock.restart_ms);
+        let gap = (!is_stuck && clock.has_lasted(absent_since, clock.restart_ms)).then_some(Gap::History);
         QueueHealth { status: QueueStatus::NoWorkers, is_stuck, gap, held_up_since }
     }
 

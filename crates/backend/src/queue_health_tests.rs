@@ -45,6 +45,16 @@ fn a_restart_counts_from_the_wait_of_a_job() {
 }
 
 #[test]
+fn a_restart_counts_from_the_end_of_an_interrupted_run() {
+    let mut left = queue(Some(0), Some(0));
+    left.timing.record(&[SampledJob { returned_at: Some(WORKER_RESTART_MS), ..SampledJob::default() }]);
+    assert_eq!(left.health(2 * WORKER_RESTART_MS - 1, None), QueueHealth::passing(QueueStatus::NoWorkers));
+    assert_eq!(at(2 * WORKER_RESTART_MS, &left), (QueueStatus::NoWorkers, true));
+    left.timing.busy_until = Some(MAX_WAIT_MS);
+    assert_eq!(at(MAX_WAIT_MS, &left), (QueueStatus::NoWorkers, true));
+}
+
+#[test]
 fn only_a_reached_limit_excuses_a_standstill() {
     let mut limited = queue(Some(1), Some(0));
     limited.limits.window = Some(RateWindow { ends_at: 2 * MAX_WAIT_MS, is_exhausted: false });

@@ -24,6 +24,8 @@ pub struct Timing {
     pub oldest_active: Option<(String, bool)>,
     /// When a job was last seen to start or finish.
     pub moved_at: Option<i64>,
+    /// Until when a worker that has left may have been running a job.
+    pub busy_until: Option<i64>,
     /// When the last completed job finished, if that was read.
     pub completed_at: Option<i64>,
     /// When the newest sampled job became ready.
@@ -57,7 +59,7 @@ pub enum Progress {
 pub struct Stalling {
     pub job: String,
     pub stalls: u64,
-    pub added_at: i64,
+    pub since: i64,
 }
 
 /// A waiting job that later jobs go ahead of.
@@ -100,11 +102,21 @@ pub struct SampledJob {
     /// When the job last became ready.
     pub ready_at: i64,
     pub started_at: Option<i64>,
+    /// The earliest time at which a stalled run can have begun, if more is known than the time of the add.
+    pub tried_since: Option<i64>,
+    /// When the job's last run ended, if the server records that for unfinished jobs.
+    pub returned_at: Option<i64>,
     pub stalls: u64,
     /// 0 if the job has none.
     pub priority: i64,
     pub is_lifo: bool,
     pub progress: Progress,
+}
+
+impl SampledJob {
+    pub fn is_stalling(&self) -> bool {
+        self.stalls >= STALLS_MIN && self.state != SampledState::Finished
+    }
 }
 
 impl Timing {
@@ -125,8 +137,10 @@ impl Timing {
                 }
             }
             self.moved_at = self.moved_at.max(moved_at);
-            if job.stalls >= STALLS_MIN && self.stalling.as_ref().is_none_or(|known| job.added_at < known.added_at) {
-                self.stalling = Some(Stalling { job: job.id.clone(), stalls: job.stalls, added_at: job.added_at });
+            self.busy_until = self.busy_until.max(job.returned_at);
+            let since = job.tried_since.unwrap_or(job.added_at);
+            if job.is_stalling() && self.stalling.as_ref().is_none_or(|known| since < known.since) {
+                self.stalling = Some(Stalling { job: job.id.clone(), stalls: job.stalls, since });
             }
         }
         let has_state = |state| jobs.iter().any(|job| job.state == state);

@@ -81,6 +81,8 @@ fn sampled_job(job: &Job) -> SampledJob {
             _ => {}
         }
     }
+    let timeline = &job.extra.timeline;
+    let last_run = timeline.windows(2).rfind(|steps| steps[0].state == EngineState::Active);
     SampledJob {
         id: job.id.to_string(),
         state: match job.state {
@@ -91,6 +93,9 @@ fn sampled_job(job: &Job) -> SampledJob {
         added_at: job.created_at.0,
         ready_at: ready_at.0,
         started_at: started_at.map(|at| at.0),
+        tried_since: timeline.iter().find(|step| step.state == EngineState::Active).map(|step| step.at.0),
+        // A disconnect adds no step, but sets the heartbeat.
+        returned_at: last_run.map(|steps| steps[1].at.0).max(started_at.and(Some(job.last_heartbeat.0))),
         stalls: job.stall_count.into(),
         priority: job.priority.into(),
         is_lifo: job.lifo,

@@ -1,9 +1,11 @@
 //! Reads the evidence of a queue's progress. The jobs at the ends of its lists usually suffice, and an empty list costs nothing.
 
+mod departure;
 mod history;
 mod order;
 mod progress;
 mod sample;
+mod stalls;
 
 pub use history::is_retained;
 
@@ -23,6 +25,8 @@ pub async fn read(conn: &Connection, mut readings: Vec<&mut Reading>) -> Result<
                 history::complete(conn, reading, &mut sample).await?;
                 order::complete(conn, reading, &mut sample).await?;
                 progress::complete(conn, reading, &mut sample).await?;
+                stalls::complete(conn, reading, &mut sample).await?;
+                departure::complete(conn, reading, &sample).await?;
             }
             let timing = &mut reading.queue.timing;
             timing.record(&sample.jobs);

@@ -18,7 +18,7 @@ pub async fn complete(conn: &Connection, reading: &Reading, sample: &mut Sample)
     let mut commands = Pipeline::new();
     let mut jobs = Vec::new();
     for job in &mut sample.jobs {
-        if job.state == SampledState::Active
+        if matches!(job.state, SampledState::Active | SampledState::Abandoned)
             && job.started_at < Some(reading.at - RUN_TIME_MIN)
             && !conn.is_denied("HSTRLEN")
         {
