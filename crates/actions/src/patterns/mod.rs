@@ -65,6 +65,8 @@ pub struct Found {
     newest_job_at: Option<i64>,
     /// When the waiting jobs were added. With `lifo`, the oldest is at neither end of the list.
     waiting: Span,
+    /// When they became due.
+    due: Span,
     /// Why there may be more copies.
     pub partial: Option<String>,
     /// Whether completed jobs have custom IDs, but nothing shows whether they drop adds.
@@ -97,6 +99,8 @@ impl Patterns {
             && let Some(at) = job.added_at
         {
             self.found.waiting.include(at);
+            let due_at = at.saturating_add_unsigned(job.links.origin.map_or(0, |origin| origin.delay_ms));
+            self.found.due.include(due_at.max(job.runs_at.max(job.started_at).unwrap_or(at)));
         }
         self.found.newest_job_at = self.found.newest_job_at.max(job.added_at);
         if let Some(run) = EndedRun::failures_of(job, now) {
@@ -150,7 +154,7 @@ impl Patterns {
             found.findings.extend(self.edits.finish(self.lacks_adds));
             found.findings.extend(far_jobs);
             found.findings.extend(self.thrown.finish(self.lacks_adds));
-            found.streaks = self.streaks.finish(backend, &name).await?;
+            found.streaks = self.streaks.finish(backend, &name, &found.history.runs).await?;
             found.parents =
                 parents::read(backend, queue, found.history.completed_at.max(queue.timing.completed_at), now).await?;
             Ok(found)

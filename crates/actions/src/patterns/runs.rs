@@ -11,7 +11,7 @@ use onceover_views::text::words::{code, count, plural};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Fewer unsuccessful runs or failed jobs than this can be bad luck.
-const RUNS_MIN: u64 = 3;
+pub const RUNS_MIN: u64 = 3;
 /// This many unsuccessful runs in a row are an outage, even if the history is too short to show when it began.
 const OUTAGE_RUNS: u64 = 100;
 /// Failures in this period are compared with those in the preceding baseline period, both in ms.

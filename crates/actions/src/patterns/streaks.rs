@@ -2,6 +2,7 @@
 
 use super::judge::Facts;
 use super::{ids, runs};
+use onceover_backend::runs::EndedRun;
 use onceover_backend::trace::Expiry;
 use onceover_backend::{Add, Backend, Decision, Job, JobState, Result, WORKER_RESTART_MS};
 use onceover_views::rows::finding::{Code, Finding, NextStep, Span};
@@ -9,10 +10,10 @@ use onceover_views::rows::key_warnings::{POSTPONED_WITHIN, POSTPONEMENTS_MAX};
 use onceover_views::text::queue_health::elapsed;
 use onceover_views::text::words::{code, plural};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 const ADDS_MIN: u64 = 2;
-/// The longest streaks of one queue, whose jobs are read.
+/// The streaks of one queue whose jobs are read.
 const READ_MAX: usize = 10;
 
 /// The latest adds of one key or job ID, none of which has led to a completed job.
@@ -81,12 +82,28 @@ impl Streaks {
         self.earlier_jobs.insert(name.clone(), add.replaced_job.as_ref().unwrap_or(job).clone());
     }
 
-    /// Returns the streaks whose jobs have still not finished.
-    pub async fn finish(self, backend: &dyn Backend, queue: &str) -> Result<Vec<Streak>> {
+    /// Returns the streaks that are worth a read. Long ones whose jobs are finished or not yet due must not crowd out the others.
+    fn suspects(self, runs: &[EndedRun]) -> Vec<Streak> {
+        let mut retries: HashMap<&str, u64> = HashMap::new();
+        for run in runs {
+            let count = retries.entry(&run.job).or_default();
+            *count = if run.is_final { 0 } else { count.saturating_add(run.count) };
+        }
         let mut streaks: Vec<Streak> = self.open.into_values().filter(|streak| streak.adds >= ADDS_MIN).collect();
-        streaks.sort_by_key(|streak| Reverse(streak.last_at - streak.first_at));
+        streaks.sort_by_key(|streak| {
+            let retries = retries.get(streak.job.as_str()).copied();
+            let is_looping = retries >= Some(runs::RUNS_MIN);
+            let may_be_unfinished = retries != Some(0);
+            Reverse((is_looping, may_be_unfinished, streak.is_postponing, streak.last_at - streak.first_at))
+        });
+        streaks.truncate(READ_MAX);
+        streaks
+    }
+
+    /// Returns the streaks whose jobs have still not finished. Takes the queue's runs, oldest first.
+    pub async fn finish(self, backend: &dyn Backend, queue: &str, runs: &[EndedRun]) -> Result<Vec<Streak>> {
         let mut unfinished = Vec::new();
-        for streak in streaks.into_iter().take(READ_MAX) {
+        for streak in self.suspects(runs) {
             let job = current_job(backend, queue, &streak).await?;
             let Some(job) = job.filter(|job| job.state.is_unfinished()) else { continue };
             let due_at = if streak.is_postponing {
@@ -187,4 +204,25 @@ fn starved(streak: &Streak, facts: &Facts<'_>) -> Option<Finding> {
     );
     let fix = "Fix what keeps the job from completing, or remove the job so that the next add creates one.";
     Some(Finding { is_error: is_looping, may_be_intended: true, ..Finding::warning(Code::StarvedKey, problem, fix) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use onceover_backend::record::RunOutcome;
+
+    #[test]
+    fn longer_harmless_streaks_hide_no_other() {
+        let mut streaks = Streaks::default();
+        for length in 0..30 {
+            let job = length.to_string();
+            let streak =
+                Streak { adds: ADDS_MIN, last_at: length, is_postponing: length < 3, job, ..Streak::default() };
+            streaks.open.insert(streak.job.clone(), streak);
+        }
+        let looping = EndedRun { count: 3, ..EndedRun::new("5", 0, RunOutcome::Failed, false) };
+        let suspects = streaks.suspects(&[looping, EndedRun::new("2", 0, RunOutcome::Completed, true)]);
+        let jobs: Vec<&str> = suspects.iter().take(4).map(|streak| streak.job.as_str()).collect();
+        assert_eq!(jobs, ["5", "1", "0", "29"]);
+    }
 }
