@@ -1,8 +1,9 @@
 //! Releases keys, and changes jobs and queues. The protocol has no conditional commands, so each change is checked against a recent read.
 
 use crate::{Client, parse};
-use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal, RowLinks};
+use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal, RowLinks, sleep};
 use serde_json::json;
+use std::time::Duration;
 
 pub const COMPLETED_NOT_REMOVABLE: &str =
     "Completed jobs cannot be removed individually over this connection. Use `onceoverd clean` to remove old ones.";
@@ -10,6 +11,11 @@ pub const COMPLETED_NOT_REMOVABLE: &str =
 /// Explains why the server does not retry a job.
 pub fn key_taken(owner: &str) -> String {
     format!("Job {owner} now holds the job's key. Release the key first.")
+}
+
+/// Returns whether both servers put `first` before `second` if their times are equal. bunqueue compares IDs, and Onceover adds.
+pub(crate) fn wins_tie(first: &Job, second: &Job) -> bool {
+    first.has_ascending_id() && second.has_ascending_id() && first.id < second.id
 }
 
 impl Client {
@@ -37,7 +43,12 @@ impl Client {
     pub async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
         let mut outcomes = Vec::with_capacity(jobs.len());
         let result = async {
+            let mut previous = None;
             for job in jobs {
+                if change != JobChange::Remove && !previous.is_some_and(|previous| wins_tie(previous, job)) {
+                    sleep(Duration::from_millis(1)).await;
+                }
+                previous = Some(job);
                 outcomes.push(self.change_job(job, change).await?);
             }
             Ok(())

@@ -95,6 +95,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
             repeats: job["repeat"].is_object(),
             has_deferred_add: record.has_deferred_add == Some(true),
             stalls: record.stall_count.unwrap_or(0),
+            add_number: None,
             origin: Some(crate::replay::origin(job)),
             options: None,
         },

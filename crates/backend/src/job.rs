@@ -116,6 +116,8 @@ pub struct RowLinks {
     pub has_deferred_add: bool,
     /// How often the job has stalled.
     pub stalls: u64,
+    /// Increases with each job that the server creates. Only the local broker reports it.
+    pub add_number: Option<u64>,
     pub origin: Option<JobOrigin>,
     /// A backend may leave this out unless [`JobsQuery::with_options`] is set.
     pub options: Option<ListedOptions>,

@@ -126,7 +126,17 @@ impl Guarded {
                 None => open.push(job),
             }
         }
-        let selected = self.select(action, selection, open).await?;
+        change.sort_to_run(&mut open);
+        // A selection by state retries only the first of several jobs with one key, which should be the newest.
+        let prefers_newest = change == JobChange::Retry && selection == Selection::Matching;
+        // Each requeued job goes to the front of its queue.
+        if prefers_newest || change == JobChange::Requeue {
+            open.reverse();
+        }
+        let mut selected = self.select(action, selection, open).await?;
+        if prefers_newest {
+            selected.targets.chunk_by_mut(|a, b| a.level == b.level).for_each(<[_]>::reverse);
+        }
         skipped.extend(selected.skipped);
         Ok(self.plan(ChangeJobs { change, targets: selected.targets, skipped }))
     }

@@ -94,10 +94,17 @@ pub async fn change(backend: &Guarded, address: &ServerUrl, args: &ChangeOptions
 }
 
 /// Plans the change. A job that would be skipped does not count toward `--limit`, so that repeating a command makes progress.
-async fn plan(backend: &Guarded, args: &ChangeOptions, jobs: Vec<Job>) -> Result<Plan<ChangeJobs>, Error> {
+async fn plan(backend: &Guarded, args: &ChangeOptions, mut jobs: Vec<Job>) -> Result<Plan<ChangeJobs>, Error> {
     let selection = if args.id.is_some() { Selection::Named } else { Selection::Matching };
-    // `args.states` includes `completed` only if the user asked for it.
-    let plan_for = |jobs| actions::plan(backend, jobs, args.change, selection, CompletedJobs::Retry);
+    args.change.sort_to_run(&mut jobs);
+    let plan_for = |mut jobs: Vec<Job>| {
+        // A plan expects finished jobs as they are listed, newest first.
+        if args.change == JobChange::Retry {
+            jobs.reverse();
+        }
+        // `args.states` includes `completed` only if the user asked for it.
+        actions::plan(backend, jobs, args.change, selection, CompletedJobs::Retry)
+    };
     let Some(limit) = args.limit.filter(|limit| *limit < jobs.len()) else { return plan_for(jobs).await };
     let mut count = limit;
     loop {

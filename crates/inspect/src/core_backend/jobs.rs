@@ -15,6 +15,7 @@ use onceover_engine::model::job::{Job, StoredState};
 use onceover_views::api::view::Action;
 use onceover_views::text::words::backend_state;
 use std::collections::HashSet;
+use std::time::Duration;
 
 /// Returns the [`backend::Job::version`], which has everything that the engine needs to recognize the job.
 pub fn job_version(core: &CoreView<'_>, job: &Job) -> String {
@@ -30,12 +31,16 @@ pub(super) fn planned(version: &str, may_affect_flow: bool) -> Result<PlannedJob
 
 /// Returns the fields of a job that a plan needs.
 pub fn describe(core: &CoreView<'_>, job: &Job) -> backend::Job {
+    let state = backend_state(Some(job.state_name(core.now)));
     backend::Job {
         queue: local_key::queue(&job.spec.queue),
         id: job.id.to_string(),
-        state: backend_state(Some(job.state_name(core.now))),
+        state,
         version: job_version(core, job),
         key: job.dedup_key.as_deref().map(str::to_owned),
+        added_at: Some(job.created_at.0),
+        runs_at: (state == JobState::Delayed).then_some(job.run_at.0),
+        links: backend::RowLinks { add_number: Some(job.generation.0), ..backend::RowLinks::default() },
         ..backend::Job::default()
     }
 }
@@ -150,14 +155,27 @@ pub async fn change(
         JobChange::Retry => target.consequences.contains(&Consequence::RunsWithoutChild),
         _ => target.job.state == JobState::Completed || target.consequences.contains(&Consequence::LeavesParentWaiting),
     };
-    let jobs = targets.iter().map(|target| (&*target.job.id, &*target.job.version, may_affect_flow(target))).collect();
     let change = match change {
         JobChange::Retry => PlannedChange::Retry,
         JobChange::Promote => PlannedChange::Promote,
         JobChange::Remove => PlannedChange::Remove,
         JobChange::Requeue => return Err(super::unsupported()),
     };
-    apply_plan(broker, change, jobs).await
+    // Jobs that become ready in the same millisecond run in the order of their adds, which need not be that of their due times.
+    let is_promotion = change == PlannedChange::Promote;
+    let steps: Vec<_> = targets.chunk_by(|a, b| !is_promotion || a.job.links.add_number < b.job.links.add_number).collect();
+    let mut outcomes = Vec::with_capacity(targets.len());
+    for step in steps {
+        if is_promotion {
+            backend::sleep(Duration::from_millis(1)).await;
+        }
+        let jobs = step.iter().map(|target| (&*target.job.id, &*target.job.version, may_affect_flow(target))).collect();
+        match apply_plan(broker, change.clone(), jobs).await {
+            Ok(applied) => outcomes.extend(applied),
+            Err(error) => return Outcome::complete(outcomes, targets.len(), Err(error)),
+        }
+    }
+    Ok(outcomes)
 }
 
 /// Changes jobs in one step. Each is given by its ID, its [`job_version`] and [`PlannedJob::may_affect_flow`].
