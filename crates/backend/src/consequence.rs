@@ -52,6 +52,11 @@ pub enum Consequence {
         to_string = "The job's parent no longer waits for it, or can start without it. After the retry, the parent fails if it finishes before this job does."
     )]
     MayFailParent,
+    /// The search for a sibling that can start the parent early was incomplete.
+    #[strum(
+        to_string = "Cannot check all of the job's siblings. If one with `continueParentOnFailure` starts the parent early, the parent fails if it finishes before this job does."
+    )]
+    UncheckedSiblings,
     /// A promoted job keeps a key whose adds rely on `replace`.
     #[strum(
         to_string = "The job keeps its key, and only a delayed job can be replaced. Adds with `replace` are discarded until the key is free."
@@ -109,6 +114,7 @@ impl JobAction {
             | Consequence::MayRunWithoutChild
             | Consequence::ParentRunsTwice { .. }
             | Consequence::MayFailParent
+| Consequence::UncheckedSiblings
             | Consequence::MayHaveSucceeded
             | Consequence::WithdrawsResult => is_retry,
             Consequence::EndsReplacing | Consequence::RunsBeforeChildren => {

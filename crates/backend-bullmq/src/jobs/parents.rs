@@ -8,11 +8,13 @@ use crate::transport::keyspace::Keyspace;
 use crate::transport::servers::Servers;
 use crate::transport::value::{is_present, list, number, text};
 use onceover_backend::{Consequence, Error, Job, JobLinks, JobState, QueueName, WaitingParent};
-use redis::{Pipeline, Value};
-use std::collections::HashMap;
+use redis::{Pipeline, Value, cmd};
+use std::collections::hash_map::{Entry, HashMap};
 
 /// Ends the walk up a flow whose links form a cycle.
 const DEPTH_MAX: usize = 100;
+/// The approximate number of unfinished children that are read for one parent.
+const SIBLINGS_MAX: usize = 10_000;
 
 /// The parent that a job's hash names.
 #[derive(Clone)]
@@ -63,7 +65,7 @@ pub async fn read_retry_consequences(
         commands.cmd("ZSCORE").arg(Keyspace::from(&parent.queue).key("waiting-children")).arg(&parent.id);
         children.push((job, parent, links));
     }
-    let mut starts_early: HashMap<&str, bool> = HashMap::new();
+    let mut early_starts: HashMap<&str, Option<Consequence>> = HashMap::new();
     for ((job, parent, links), responses) in children.into_iter().zip(query_if_any(conn, &commands).await?.chunks(3)) {
         if !is_unfinished(&responses[0]) || number(&responses[1]) == Some(0) {
             continue;
@@ -71,28 +73,41 @@ pub async fn read_retry_consequences(
         if job.state == JobState::Completed {
             links.consequences.push(Consequence::WithdrawsResult);
         }
-        let is_waiting = is_present(&responses[2]);
-        let mut may_start = starts_early.get(parent.hash.as_str()).copied();
-        if is_waiting && may_start.is_none() {
-            may_start = Some(can_start_early(conn, parent).await?);
-            starts_early.insert(&parent.hash, may_start == Some(true));
-        }
-        if !is_waiting || may_start == Some(true) {
+        if !is_present(&responses[2]) {
             links.consequences.push(Consequence::MayFailParent);
+            continue;
         }
+        let risk = match early_starts.entry(&parent.hash) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(unknown) => unknown.insert(early_start(conn, parent).await?),
+        };
+        links.consequences.extend(risk.clone());
     }
     Ok(())
 }
 
-/// Returns whether one of a parent's first unfinished children has `continueParentOnFailure`, which starts the parent if that child fails.
-async fn can_start_early(conn: &Connection, parent: &Parent) -> Result<bool, Error> {
-    let (links, _) = children::read_links(conn, &parent.hash, BATCH_SIZE).await?;
-    let mut commands = Pipeline::new();
-    for link in links.iter().filter(|link| link.is_pending == Some(true)) {
-        commands.cmd("HMGET").arg(&link.name).arg("parent");
+/// Searches a parent's unfinished children for `continueParentOnFailure`, which starts the parent if that child fails.
+async fn early_start(conn: &Connection, parent: &Parent) -> Result<Option<Consequence>, Error> {
+    let dependencies = format!("{}:dependencies", parent.hash);
+    let mut cursor = "0".to_owned();
+    for _ in 0..SIBLINGS_MAX / BATCH_SIZE {
+        let page = conn.try_query_one(cmd("SSCAN").arg(&dependencies).arg(&cursor).arg("COUNT").arg(BATCH_SIZE)).await?;
+        if !is_present(&page) {
+            break;
+        }
+        let (siblings, next) = children::parse_scan(&page, 1);
+        let mut commands = Pipeline::new();
+        for sibling in &siblings {
+            commands.cmd("HMGET").arg(sibling).arg("parent");
+        }
+        let continues = |json: String| json.parse::<serde_json::Value>().is_ok_and(|parent| parent["cpof"] == true);
+        if query_if_any(conn, &commands).await?.iter().flat_map(list).filter_map(text).any(continues) {
+            return Ok(Some(Consequence::MayFailParent));
+        }
+        let Some(next) = next else { return Ok(None) };
+        cursor = next;
     }
-    let continues = |json: String| json.parse::<serde_json::Value>().is_ok_and(|parent| parent["cpof"] == true);
-    Ok(query_if_any(conn, &commands).await?.iter().flat_map(list).filter_map(text).any(continues))
+    Ok(Some(Consequence::UncheckedSiblings))
 }
 
 /// Interprets a job's `timestamp` and `finishedOn`.
