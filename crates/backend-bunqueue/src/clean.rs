@@ -1,75 +1,146 @@
-//! Lists and removes a queue's old jobs.
+//! Removes the jobs of a cleanup.
+//!
+//! No command removes one completed job. `Clean` takes a minimum age and a count, starts with the oldest job, and passes over the jobs
+//! that others need. The age is measured when the command runs, so it also admits slightly newer jobs. If one of those may be outside
+//! the plan, the count must be exact, and each job is checked first.
 
-use crate::{Client, JobList};
-use onceover_backend::{
-    CleanBatch, Cleaned, Cleanup, Content, Error, Job, JobChange, JobState, Omission, Page, Pages, QueueName,
-    async_trait,
-};
+use crate::change::wins_tie;
+use crate::connection::Command;
+use crate::old_jobs::aged_from;
+use crate::{Client, ServerKind, parse, rate_limit};
+use onceover_backend::budget::Backoff;
+use onceover_backend::{CleanBatch, CleanJobs, Cleaned, Cleanup, Error, ErrorKind, Job, JobAction, JobChange, JobState};
 use serde_json::json;
+use std::collections::HashSet;
 
-/// One more than a plan takes, so that it can tell that there are more.
-const KEPT_ROWS: usize = Cleanup::PLAN_JOBS_MAX + 1;
+/// The time that may pass between reading the server's clock and the execution of `Clean`.
+const LATENCY_MAX_MS: i64 = 5_000;
+
+/// The jobs of a batch that `Clean` can remove without reaching any other job.
+#[derive(Default)]
+struct Removable<'a> {
+    jobs: Vec<&'a Job>,
+    /// The number of jobs that other work needs, or may need.
+    kept: u64,
+    /// A job outside the plan that the server would remove before the rest of the batch.
+    obstacle: Option<&'a Job>,
+}
 
 impl Client {
-    pub fn old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Box<dyn Pages<Job>> {
-        let list = Some(JobList::new(self.clone(), queue.name.clone(), cleanup.state, false));
-        Box::new(OldJobs { list, cleanup, oldest: Vec::new(), scanned: 0, has_more: false })
-    }
-
     pub async fn clean(&self, batch: CleanBatch<'_>) -> Result<Cleaned, Error> {
-        if batch.state != JobState::Completed {
+        if batch.plan.cleanup.state != JobState::Completed {
             return Ok(Cleaned::of_outcomes(&self.change_jobs(batch.jobs, JobChange::Remove).await?));
         }
-        // No command removes one completed job. `Clean` takes the oldest first, and the server's own clock says when a job
-        // completed, so the jobs up to the newest planned one are exactly the planned ones that remain.
-        let Some(newest) = batch.jobs.iter().map(age_order).max() else { return Ok(Cleaned::default()) };
-        let (limit, grace) = (batch.jobs.len() as u64, self.now().await?.saturating_sub(newest).max(0));
-        let command =
-            json!({ "cmd": "Clean", "queue": batch.queue.name, "state": "completed", "grace": grace, "limit": limit });
-        let response = self.connection.execute_now(command).await??;
-        response["ids"].as_array().into_iter().flatten().filter_map(|id| id.as_str()).for_each(|id| self.evict(id));
-        let removed = response["count"].as_u64().unwrap_or(0);
-        Ok(Cleaned { removed, skipped: limit.saturating_sub(removed), ..Cleaned::default() })
-    }
-}
-
-fn age_order(job: &Job) -> i64 {
-    job.finished_at.filter(|_| !job.state.is_unfinished()).or(job.added_at).unwrap_or_default()
-}
-
-/// The protocol lists jobs by the time of their add, so the oldest are known only at the end of the list.
-struct OldJobs {
-    /// `None` once the jobs have been returned.
-    list: Option<JobList>,
-    cleanup: Cleanup,
-    oldest: Vec<Job>,
-    scanned: u64,
-    has_more: bool,
-}
-
-#[async_trait]
-impl Pages<Job> for OldJobs {
-    async fn next(&mut self) -> Result<Option<Page<Job>>, Error> {
-        let Some(list) = &mut self.list else { return Ok(None) };
-        let (rows, is_at_end) = (list.next().await?, list.is_at_end());
-        self.scanned += rows.len() as u64;
-        let old = rows.into_iter().map(|row| row.job).filter(|job| self.cleanup.selects(job));
-        self.oldest.extend(old.map(|job| Job {
-            name: String::new(),
-            error: None,
-            data: Content::not_loaded(None),
-            ..job
-        }));
-        if is_at_end || self.oldest.len() > KEPT_ROWS + KEPT_ROWS / 4 {
-            self.oldest.sort_by_key(|job| (age_order(job), job.added_at));
-            self.has_more |= self.oldest.len() > KEPT_ROWS;
-            self.oldest.truncate(KEPT_ROWS);
+        let mut backoff = Backoff::default();
+        loop {
+            let removable = self.find_removable(batch).await?;
+            match self.remove_oldest(&batch.queue.name, &removable.jobs).await {
+                // The checks are outdated after a wait for the rate limit.
+                Err(error) if error == rate_limit::error() && backoff.wait().await => {}
+                removed => return Ok(summarize(batch, &removable, &removed?)),
+            }
         }
-        let rows = self.list.take_if(|_| is_at_end).map(|_| std::mem::take(&mut self.oldest)).unwrap_or_default();
-        Ok(Some(Page { rows, scanned: self.scanned, total: None }))
     }
 
-    fn omissions(&self) -> Vec<Omission> {
-        self.has_more.then_some(Omission::RowLimit(KEPT_ROWS as u64)).into_iter().collect()
+    async fn find_removable<'a>(&self, batch: CleanBatch<'a>) -> Result<Removable<'a>, Error> {
+        let mut removable = Removable::default();
+        let Some(newest) = batch.jobs.last().map(aged_from) else { return Ok(removable) };
+        let reach = newest.saturating_add(LATENCY_MAX_MS);
+        let obstacles = self.find_obstacles(batch.plan, reach).await?;
+        let is_age_enough = obstacles.is_empty() && reach <= listed_until(batch.plan);
+        if is_age_enough {
+            return Ok(Removable { jobs: batch.jobs.iter().collect(), ..removable });
+        }
+        for (job, is_needed) in batch.jobs.iter().zip(self.may_be_needed(batch.jobs).await?) {
+            removable.obstacle = obstacles.iter().copied().find(|other| !is_cleaned_before(job, other));
+            if removable.obstacle.is_some() {
+                break;
+            }
+            if is_needed {
+                removable.kept += 1;
+            } else if self.is_still_completed(job).await? {
+                removable.jobs.push(job);
+            }
+        }
+        Ok(removable)
     }
+
+    /// Returns the jobs up to the time `reach` that the plan leaves out, and that the server would not keep by itself.
+    async fn find_obstacles<'a>(&self, plan: &'a CleanJobs, reach: i64) -> Result<Vec<&'a Job>, Error> {
+        let near: Vec<&Job> = plan.spared.iter().filter(|job| aged_from(job) <= reach).collect();
+        if plan.kept == 0 || near.is_empty() {
+            return Ok(near);
+        }
+        self.forget_awaited_jobs();
+        let jobs: Vec<Job> = near.iter().copied().cloned().collect();
+        let links = self.job_links(&jobs, &[JobAction::Clean]).await?;
+        Ok(near.into_iter().zip(links).filter(|(_, links)| !links.is_awaited).map(|(job, _)| job).collect())
+    }
+
+    /// Returns for each job whether `Clean` may pass over it.
+    async fn may_be_needed(&self, jobs: &[Job]) -> Result<Vec<bool>, Error> {
+        let Some(dependents) = self.result_readers().await? else { return Ok(vec![true; jobs.len()]) };
+        let mut needed = Vec::with_capacity(jobs.len());
+        for job in jobs {
+            needed.push(match dependents.get(&job.id) {
+                Some(parents) => self.kind() == ServerKind::Bunqueue || self.has_result_for(job, parents).await?,
+                None => false,
+            });
+        }
+        Ok(needed)
+    }
+
+    async fn is_still_completed(&self, job: &Job) -> Result<bool, Error> {
+        let current = self.record(&job.id).await?.as_ref().and_then(parse::job);
+        Ok(current.is_some_and(|now| now.version == job.version && now.finished_at == job.finished_at))
+    }
+
+    /// Returns the IDs that the server reports as removed.
+    async fn remove_oldest(&self, queue: &str, jobs: &[&Job]) -> Result<Vec<String>, Error> {
+        let Some(newest) = jobs.last() else { return Ok(Vec::new()) };
+        let grace = self.now().await?.saturating_sub(aged_from(newest)).max(0);
+        let command = json!({ "cmd": "Clean", "queue": queue, "state": "completed", "grace": grace, "limit": jobs.len() });
+        let response = self.connection.execute_command(Command::Urgent(&command)).await??;
+        let ids = parse::rows(&response["ids"], parse::string).map_err(|error| Error::new(ErrorKind::Unconfirmed, error.message))?;
+        ids.iter().for_each(|id| self.evict(id));
+        Ok(ids)
+    }
+}
+
+/// Returns the time up to which the plan knows every completed job.
+fn listed_until(plan: &CleanJobs) -> i64 {
+    if plan.targets.len() + plan.spared.len() <= Cleanup::PLAN_JOBS_MAX {
+        return plan.cleanup.until;
+    }
+    plan.targets.last().map_or(i64::MIN, |target| aged_from(&target.job))
+}
+
+fn is_cleaned_before(job: &Job, other: &Job) -> bool {
+    aged_from(job) < aged_from(other) || (aged_from(job) == aged_from(other) && wins_tie(job, other))
+}
+
+fn summarize(batch: CleanBatch<'_>, removable: &Removable<'_>, ids: &[String]) -> Cleaned {
+    let mut unplanned: HashSet<&str> = ids.iter().map(String::as_str).collect();
+    for job in batch.jobs.iter().chain(batch.plan.targets.iter().map(|target| &target.job)) {
+        if unplanned.remove(job.id.as_str()) && unplanned.is_empty() {
+            break;
+        }
+    }
+    let removed = ids.len() as u64;
+    let mut problem = None;
+    if !unplanned.is_empty() {
+        problem = Some(format!(
+            "Another client changed the queue during the cleanup, so the server also removed completed jobs that the preview did not name: {}.",
+            Vec::from_iter(unplanned).join(", ")
+        ));
+    } else if let Some(obstacle) = removable.obstacle
+        && batch.removed_before + removed == 0
+    {
+        problem = Some(format!(
+            "The server removes completed jobs only by age, and could also remove job `{}`, which the preview did not name. Clean again, with a higher limit if you set one.",
+            obstacle.id
+        ));
+    }
+    let skipped = (batch.jobs.len() as u64).saturating_sub(removed + removable.kept);
+    Cleaned { removed, kept: removable.kept, skipped, error: problem.map(|text| Error::new(ErrorKind::Other, text)) }
 }

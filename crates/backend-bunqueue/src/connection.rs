@@ -53,6 +53,8 @@ struct TlsAlert;
 #[derive(Clone, Copy)]
 pub(crate) enum Command<'a> {
     Tree(&'a Value),
+    /// A command that must run now or not at all, so it does not wait for the rate limit.
+    Urgent(&'a Value),
     /// A MessagePack command, whose response body is kept. `as_json` converts it for an HTTP API that accepts only JSON.
     Packed {
         name: &'a str,
@@ -294,7 +296,7 @@ impl Connection {
             loop {
                 let response;
                 (transport, response) = self.exchange_once(transport, request, max_bytes).await?;
-                if !is_rate_limited(&response.tree) || !backoff.wait().await {
+                if !is_rate_limited(&response.tree) || matches!(request, Command::Urgent(_)) || !backoff.wait().await {
                     return Ok((transport, response));
                 }
             }
@@ -330,7 +332,7 @@ async fn exchange_tcp(
 ) -> io::Result<(Transport, Received)> {
     let mut frame = BytesMut::new();
     write_frame(&mut frame, |out| match request {
-        Command::Tree(tree) => write_json(out, tree),
+        Command::Tree(tree) | Command::Urgent(tree) => write_json(out, tree),
         Command::Packed { bytes, .. } => out.extend_from_slice(bytes),
     });
     stream.write_all(&frame).await?;
@@ -385,7 +387,7 @@ async fn exchange_http(
     max_bytes: usize,
 ) -> io::Result<(Transport, Received)> {
     let (name, content_type, body) = match request {
-        Command::Tree(tree) => (tree["cmd"].as_str().unwrap_or_default(), JSON, Bytes::from(tree.to_string())),
+        Command::Tree(tree) | Command::Urgent(tree) => (tree["cmd"].as_str().unwrap_or_default(), JSON, Bytes::from(tree.to_string())),
         Command::Packed { name, bytes, as_json: true } => (name, JSON, Bytes::from(to_json(bytes))),
         Command::Packed { name, bytes, as_json: false } => (name, MESSAGEPACK, Bytes::copy_from_slice(bytes)),
     };

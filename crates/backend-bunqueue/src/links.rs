@@ -1,5 +1,6 @@
 //! Finds the links of jobs. A job's record does not name the jobs that depend on it, so those are found among the waiting parents.
 
+use crate::job_scan::JobScan;
 use crate::{Client, ServerKind, parse, replay};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{
@@ -15,6 +16,8 @@ use std::time::{Duration, Instant};
 /// they are removed.
 const PARENTS_MAX: u64 = 2_000;
 const PAGE_ROWS_MAX: u64 = 50;
+/// Bounds the search for the jobs that keep a completed job from being cleaned.
+const READER_PAGES_MAX: usize = 1_000;
 /// A search that took more requests than this is reused for [`SEARCH_MAX_AGE`], because an open job is checked on every refresh.
 const CHEAP_REQUESTS: usize = 20;
 const SEARCH_MAX_AGE: Duration = Duration::from_secs(10);
@@ -26,6 +29,7 @@ type Awaited = HashMap<String, Vec<String>>;
 #[derive(Default)]
 pub struct LinkCache {
     awaited: Mutex<Option<(Arc<Awaited>, Instant)>>,
+    result_readers: Mutex<Option<(Option<Arc<Awaited>>, Instant)>>,
     /// The ID, version and links of the last job that was checked for a replay. Its record can be large.
     replay: Mutex<Option<(String, String, JobLinks)>>,
 }
@@ -136,7 +140,7 @@ impl Client {
 
     /// Returns whether a completed job is the child of one of these parents, and has a result. `Clean` cannot be told to skip a job, so
     /// a plan may leave out only those that the server keeps by itself.
-    async fn has_result_for(&self, job: &Job, parents: &[String]) -> Result<bool, Error> {
+    pub(crate) async fn has_result_for(&self, job: &Job, parents: &[String]) -> Result<bool, Error> {
         let Some(detail) = self.detail(&job.id).await? else { return Ok(false) };
         Ok(detail.result.is_some() && detail.parent.is_some_and(|parent| parents.contains(&parent)))
     }
@@ -165,6 +169,43 @@ impl Client {
         }
         *slot() = Some((job.id.clone(), job.version.clone(), links.clone()));
         Ok(links)
+    }
+
+    /// Returns the jobs that can make `Clean` keep a dependency, by its ID. Returns `None` if there are too many to read.
+    pub(crate) async fn result_readers(&self) -> Result<Option<Arc<Awaited>>, Error> {
+        use JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
+        let slot = || self.links.result_readers.lock();
+        let cached = slot().clone().filter(|(_, read_at)| read_at.elapsed() < SEARCH_MAX_AGE);
+        if let Some((readers, _)) = cached {
+            return Ok(readers);
+        }
+        // Jobs move through the states in this order.
+        let states: &[JobState] = match self.kind() {
+            ServerKind::Bunqueue => &[WaitingChildren, Delayed, Prioritized, Waiting, Active],
+            ServerKind::Onceover => &[WaitingChildren],
+        };
+        let mut readers = Awaited::new();
+        let mut pages = 0;
+        for queue in self.queue_names(None).await? {
+            for state in states {
+                let mut scan = JobScan::new(&queue.name, *state);
+                while !scan.is_at_end && pages < READER_PAGES_MAX {
+                    for job in scan.next(self).await? {
+                        for dependency in job.links.depends_on {
+                            readers.entry(dependency).or_default().push(job.id.clone());
+                        }
+                    }
+                    pages += usize::from(!scan.is_at_end);
+                }
+            }
+        }
+        let readers = (pages < READER_PAGES_MAX).then(|| Arc::new(readers));
+        *slot() = (pages > CHEAP_REQUESTS).then(|| (readers.clone(), Instant::now()));
+        Ok(readers)
+    }
+
+    pub(crate) fn forget_awaited_jobs(&self) {
+        *self.links.awaited.lock() = None;
     }
 
     /// Returns the IDs that the waiting parents in all queues depend on.

@@ -1,6 +1,6 @@
 //! The arguments and results of changes.
 
-use crate::{Capability, Dedup, Error, ErrorKind, Job, JobState, QueueName, Result};
+use crate::{Capability, CleanJobs, Dedup, Error, ErrorKind, Job, JobState, QueueName, Result};
 
 /// The result of a change to one key or job.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -135,8 +135,7 @@ impl Cleanup {
 #[derive(Clone, Copy, Debug)]
 pub struct CleanBatch<'a> {
     pub queue: &'a QueueName,
-    /// The state that is being cleaned.
-    pub state: JobState,
+    pub plan: &'a CleanJobs,
     /// Oldest first. May be empty.
     pub jobs: &'a [Job],
     /// The number of jobs that the earlier batches removed.
@@ -149,7 +148,7 @@ pub struct CleanBatch<'a> {
 pub struct Cleaned {
     /// The number of jobs that were certainly removed.
     pub removed: u64,
-    /// The number of old jobs that the plan left out because other work still needs them.
+    /// The number of old jobs that were left because other work still needs them.
     pub kept: u64,
     /// The number of planned jobs that had changed since the preview.
     pub skipped: u64,

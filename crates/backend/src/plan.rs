@@ -1,7 +1,7 @@
 //! Plans. A preview shows one, and a confirmation applies it. [`Guarded`] has no way to change a server without a plan.
 
 use crate::{
-    AddJob, Backend, Candidate, Cleanup, DeleteSchedule, Guarded, Instant, Job, JobAction, JobChange, Key, PurgeQueue,
+    AddJob, Backend, Candidate, Cleanup, DeleteSchedule, Guarded, Instant, Job, JobAction, JobChange, JobState, Key, PurgeQueue,
     QueueName, Refusal, Result, Selection, SetKeyTtl, Target, Targets,
 };
 use std::collections::HashSet;
@@ -73,8 +73,16 @@ pub struct CleanJobs {
     pub targets: Vec<Target<Job>>,
     /// The number of old jobs that other work still needs.
     pub kept: u64,
+    /// The completed jobs that were read and left out, for a server that cleans those only by age and count.
+    pub spared: Vec<Job>,
     /// Whether more jobs may be old enough than this plan could include.
     pub has_more: bool,
+}
+
+impl CleanJobs {
+    fn spare(&mut self, jobs: impl Iterator<Item = Job>) {
+        self.spared.extend(jobs.filter(|job| job.state == JobState::Completed && job.queue.prefix.is_none()));
+    }
 }
 
 macro_rules! queue_of {
@@ -151,18 +159,20 @@ impl Guarded {
     ) -> Result<Plan<CleanJobs>> {
         self.capabilities().require(cleanup.capability())?;
         let limit = usize::try_from(cleanup.limit).unwrap_or(usize::MAX);
-        let mut plan = CleanJobs { queue: queue.clone(), cleanup, targets: Vec::new(), kept: 0, has_more: false };
+        let mut plan = CleanJobs { queue: queue.clone(), cleanup, targets: Vec::new(), kept: 0, spared: Vec::new(), has_more: false };
         let (mut pages, mut planned) = (self.old_jobs(queue, cleanup), HashSet::new());
         while let Some(mut page) = pages.next().await? {
             // A list that changes while it is read can return a job twice.
             page.rows.retain(|job| planned.insert(job.id.clone()));
             let selected = self.select(JobAction::Clean, Selection::Matching, page.rows).await?;
             plan.kept += selected.skipped.len() as u64;
+            plan.spare(selected.skipped.into_iter().map(|(job, _)| job));
             plan.targets.extend(selected.targets);
             let is_late = !plan.targets.is_empty() && deadline.is_some_and(|deadline| deadline <= Instant::now());
             let is_cut_short = is_late || plan.targets.len() > Cleanup::PLAN_JOBS_MAX;
             if is_cut_short || plan.targets.len() >= limit {
-                plan.targets.truncate(limit.min(Cleanup::PLAN_JOBS_MAX));
+                let excess = plan.targets.split_off(limit.min(Cleanup::PLAN_JOBS_MAX).min(plan.targets.len()));
+                plan.spare(excess.into_iter().map(|target| target.job));
                 plan.has_more = plan.targets.len() < limit && (!is_late || pages.next().await?.is_some());
                 return Ok(self.plan(plan));
             }

@@ -62,8 +62,8 @@ pub async fn clean(backend: &Guarded, args: &QueueOptions, options: &CleanOption
             return Ok(FAILURE);
         }
         let has_more = plan.has_more;
-        let Cleaned { removed, skipped, error, .. } = backend.clean(plan).await;
-        cleaned = Cleaned { removed: cleaned.removed + removed, skipped: cleaned.skipped + skipped, error, ..cleaned };
+        let Cleaned { removed, kept, skipped, error } = backend.clean(plan).await;
+        cleaned = Cleaned { removed: cleaned.removed + removed, skipped: cleaned.skipped + skipped, kept, error };
         if !has_more || removed == 0 || cleaned.error.is_some() {
             break;
         }

@@ -1,0 +1,75 @@
+//! Lists a queue's old jobs in the order in which the server cleans them.
+
+use crate::job_scan::JobScan;
+use crate::{Client, ServerKind};
+use onceover_backend::{Cleanup, Content, Error, Job, Omission, Page, Pages, QueueName, async_trait};
+
+/// One more than a plan takes, so that it can tell that there are more.
+const KEPT_ROWS: usize = Cleanup::PLAN_JOBS_MAX + 1;
+
+impl Client {
+    pub fn old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Box<dyn Pages<Job>> {
+        let scan = JobScan::new(&queue.name, cleanup.state);
+        Box::new(OldJobs { client: self.clone(), scan, cleanup, oldest: Vec::new(), scanned: 0, has_more: false })
+    }
+}
+
+/// Returns the time from which a job's age is counted.
+pub fn aged_from(job: &Job) -> i64 {
+    job.finished_at.filter(|_| !job.state.is_unfinished()).or(job.added_at).unwrap_or_default()
+}
+
+/// The protocol lists jobs by the time of their add, so the oldest are known only at the end of the list.
+struct OldJobs {
+    client: Client,
+    scan: JobScan,
+    cleanup: Cleanup,
+    oldest: Vec<Job>,
+    scanned: u64,
+    has_more: bool,
+}
+
+impl OldJobs {
+    /// Sorts the jobs and drops the newest ones. Jobs of the same age stay together.
+    fn trim(&mut self) {
+        match self.client.kind() {
+            ServerKind::Bunqueue => self.oldest.sort_by(|a, b| (aged_from(a), &a.id).cmp(&(aged_from(b), &b.id))),
+            ServerKind::Onceover => {
+                // Finished jobs are listed newest first.
+                if !self.cleanup.state.is_unfinished() {
+                    self.oldest.reverse();
+                }
+                self.oldest.sort_by_key(|job| (aged_from(job), job.added_at));
+            }
+        }
+        if self.oldest.len() > KEPT_ROWS {
+            let newest = aged_from(&self.oldest[KEPT_ROWS - 1]);
+            self.oldest.retain(|job| aged_from(job) <= newest);
+            self.has_more = true;
+        }
+    }
+}
+
+#[async_trait]
+impl Pages<Job> for OldJobs {
+    async fn next(&mut self) -> Result<Option<Page<Job>>, Error> {
+        if self.scan.is_at_end {
+            return Ok(None);
+        }
+        for job in self.scan.next(&self.client).await? {
+            self.scanned += 1;
+            if self.cleanup.selects(&job) {
+                self.oldest.push(Job { name: String::new(), error: None, data: Content::not_loaded(None), ..job });
+            }
+        }
+        if self.scan.is_at_end || self.oldest.len() > KEPT_ROWS + KEPT_ROWS / 4 {
+            self.trim();
+        }
+        let rows = if self.scan.is_at_end { std::mem::take(&mut self.oldest) } else { Vec::new() };
+        Ok(Some(Page { rows, scanned: self.scanned, total: None }))
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        self.has_more.then_some(Omission::RowLimit(KEPT_ROWS as u64)).into_iter().collect()
+    }
+}
