@@ -2,12 +2,13 @@
 
 use crate::{ActionError, Report, redis_name};
 use onceover_backend::{
-    Backend, Capabilities, Capability, Consequence, Error, Guarded, JobAction, JobChange, JobState, Key, KeyKind, Plan,
-    ReleaseKeys, RestoreKeys, Verdict,
+    Backend, Capabilities, Capability, Consequence, Error, Guarded, Intent, JobAction, JobChange, JobState, Key,
+    KeyKind, Plan, ReleaseKeys, RestoreKeys, Verdict,
 };
 use onceover_connect::ServerUrl;
 use onceover_views::text::words::visible;
 use onceover_views::text::{key, shell};
+use std::collections::HashSet;
 
 /// What a release does with an add that is deferred until the key's owner finishes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -125,6 +126,18 @@ pub fn preview(key: &Key, deferred: DeferredAdd) -> String {
 pub fn can_restore(backend: &dyn Backend, key: &Key) -> bool {
     backend.capabilities().supports(Capability::Restore)
         && matches!(key.verdict(), Verdict::Held | Verdict::HeldUntilExpiry)
+}
+
+/// Fails if the server is known to refuse the release of these keys. Asks once for each queue.
+pub async fn check_release(backend: &Guarded, keys: &[Key]) -> Result<(), Error> {
+    backend.capabilities().require(Capability::Release)?;
+    let mut checked = HashSet::new();
+    for key in keys {
+        if checked.insert(&key.queue) {
+            backend.check_intent(&key.queue, Intent::Release(&key.key)).await?;
+        }
+    }
+    Ok(())
 }
 
 /// The release of keys as they were read, in one plan for each way to treat a deferred add.

@@ -32,10 +32,10 @@ use onceover_backend::record::JobEnd;
 use onceover_backend::runs::RunHistory;
 use onceover_backend::{
     Add, AddEdits, AddRequest, AddResult, AddTarget, AddsMode, Backend, BoxFuture, Capabilities, Capability,
-    CleanBatch, Cleaned, Cleanup, Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField,
-    JobIdScope, JobLinks, JobsQuery, Key, KeyKind, LOCAL_ONLY, ListedJob, LogSelection, MinuteCount, OriginalAdd,
-    Outcome, Pages, PreparedAdd, Purge, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System, TwinSearch,
-    WaitingParent, Writer, async_trait,
+    CleanBatch, Cleaned, Cleanup, Error, ErrorKind, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail,
+    JobField, JobIdScope, JobLinks, JobsQuery, Key, KeyKind, LOCAL_ONLY, ListedJob, LogSelection, MinuteCount,
+    OriginalAdd, Outcome, Pages, PreparedAdd, Purge, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System,
+    TwinSearch, WaitingParent, Writer, async_trait,
 };
 use parking_lot::Mutex;
 use redis::cmd;
@@ -295,6 +295,10 @@ impl Backend for BullMq {
 impl Writer for BullMq {
     fn identity(&self) -> Arc<IdentityCheck> {
         Arc::clone(&self.servers.pin.check)
+    }
+
+    async fn check_intent(&self, queue: &QueueName, intent: Intent<'_>) -> Result<(), Error> {
+        changes::intent::check(&self.servers, queue, intent).await
     }
 
     async fn release(&self, keys: &[Key], with_deferred: bool) -> Result<Vec<Outcome>, Error> {

@@ -9,8 +9,8 @@ use crate::{Client, DEPENDENCIES_MAX, Push, ServerKind, bunqueue, change, onceov
 use onceover_backend::runs::RunHistory;
 use onceover_backend::{
     Add, AddEdits, AddRequest, AddResult, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
-    Error, ErrorKind, IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks, JobsQuery,
-    Key, LOCAL_ONLY, LogSelection, OriginalAdd, Outcome, Pages, PreparedAdd, Queue, QueueName, QueuePolicy,
+    Error, ErrorKind, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks,
+    JobsQuery, Key, LOCAL_ONLY, LogSelection, OriginalAdd, Outcome, Pages, PreparedAdd, Queue, QueueName, QueuePolicy,
     QueueUpdate, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
 };
 use std::sync::Arc;
@@ -247,6 +247,10 @@ impl Backend for BrokerBackend {
 impl Writer for BrokerBackend {
     fn identity(&self) -> Arc<IdentityCheck> {
         self.client.identity()
+    }
+
+    async fn check_intent(&self, queue: &QueueName, intent: Intent<'_>) -> Result<(), Error> {
+        self.client.check_intent(queue, intent).await
     }
 
     async fn release(&self, keys: &[Key], drop_deferred: bool) -> Result<Vec<Outcome>, Error> {

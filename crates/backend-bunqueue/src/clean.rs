@@ -9,7 +9,9 @@ use crate::connection::Command;
 use crate::old_jobs::aged_from;
 use crate::{Client, ServerKind, parse, rate_limit};
 use onceover_backend::budget::Backoff;
-use onceover_backend::{CleanBatch, CleanJobs, Cleaned, Cleanup, Error, ErrorKind, Job, JobAction, JobChange, JobState};
+use onceover_backend::{
+    CleanBatch, CleanJobs, Cleaned, Cleanup, Error, ErrorKind, Job, JobAction, JobChange, JobState,
+};
 use serde_json::json;
 use std::collections::HashSet;
 
@@ -99,9 +101,11 @@ impl Client {
     async fn remove_oldest(&self, queue: &str, jobs: &[&Job]) -> Result<Vec<String>, Error> {
         let Some(newest) = jobs.last() else { return Ok(Vec::new()) };
         let grace = self.now().await?.saturating_sub(aged_from(newest)).max(0);
-        let command = json!({ "cmd": "Clean", "queue": queue, "state": "completed", "grace": grace, "limit": jobs.len() });
+        let command =
+            json!({ "cmd": "Clean", "queue": queue, "state": "completed", "grace": grace, "limit": jobs.len() });
         let response = self.connection.execute_command(Command::Urgent(&command)).await??;
-        let ids = parse::rows(&response["ids"], parse::string).map_err(|error| Error::new(ErrorKind::Unconfirmed, error.message))?;
+        let ids = parse::rows(&response["ids"], parse::string)
+            .map_err(|error| Error::new(ErrorKind::Unconfirmed, error.message))?;
         ids.iter().for_each(|id| self.evict(id));
         Ok(ids)
     }

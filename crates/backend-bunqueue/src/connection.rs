@@ -85,6 +85,10 @@ impl Connection {
         Connection { pin: self.pin.sibling(), ..Connection::new(self.address.clone()) }
     }
 
+    pub(crate) fn is_http(&self) -> bool {
+        matches!(self.address, Address::Http(_))
+    }
+
     pub(crate) fn endpoint(&self) -> String {
         self.address.endpoint()
     }
@@ -387,7 +391,9 @@ async fn exchange_http(
     max_bytes: usize,
 ) -> io::Result<(Transport, Received)> {
     let (name, content_type, body) = match request {
-        Command::Tree(tree) | Command::Urgent(tree) => (tree["cmd"].as_str().unwrap_or_default(), JSON, Bytes::from(tree.to_string())),
+        Command::Tree(tree) | Command::Urgent(tree) => {
+            (tree["cmd"].as_str().unwrap_or_default(), JSON, Bytes::from(tree.to_string()))
+        }
         Command::Packed { name, bytes, as_json: true } => (name, JSON, Bytes::from(to_json(bytes))),
         Command::Packed { name, bytes, as_json: false } => (name, MESSAGEPACK, Bytes::copy_from_slice(bytes)),
     };

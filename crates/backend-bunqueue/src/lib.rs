@@ -17,6 +17,7 @@ mod edit;
 mod flow_nodes;
 mod flow_push;
 mod identity;
+mod intent;
 mod job;
 mod job_list;
 mod job_scan;

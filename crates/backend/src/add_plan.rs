@@ -2,8 +2,8 @@
 //! would delete anything else.
 
 use crate::{
-    AddEdits, AddRequest, AddResult, Backend, BoxFuture, Capability, Guarded, Job, JobState, NewJob, OriginalAdd, Plan,
-    Prediction, QueueName, Refusal, Result,
+    AddEdits, AddRequest, AddResult, Backend, BoxFuture, Capability, Guarded, Intent, Job, JobState, NewJob,
+    OriginalAdd, Plan, Prediction, QueueName, Refusal, Result,
 };
 
 /// Displays as a sentence.
@@ -73,6 +73,8 @@ impl Guarded {
             self.capabilities().require(Capability::Add)?;
             let prepared = self.read(self.backend.prepare_add(base, edits)).await?;
             let prediction = self.predict_add(&prepared).await?;
+            let intent = Intent::Add { request: &prepared.request, is_duplicate: prediction.held.is_some() };
+            self.check_intent(&prepared.request.queue, intent).await?;
             Ok(self.plan(AddJob { request: prepared.request, prediction, selected: None }))
         })
     }

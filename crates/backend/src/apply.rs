@@ -78,23 +78,17 @@ impl Guarded {
         let (mut total, capability) = (Cleaned { kept: plan.kept, ..Cleaned::default() }, plan.cleanup.capability());
         let result = async {
             let plan = self.open(plan, capability).await?;
-let CleanJobs { queue, targets, .. } = &plan;
+            let CleanJobs { queue, targets, .. } = &plan;
             for (index, targets_of_batch) in targets.chunks(BATCH_SIZE).enumerate() {
                 let unchanged = self
                     .unchanged(JobAction::Clean, &Twins::default(), targets_of_batch, |_, _| total.skipped += 1)
                     .await?;
                 let jobs: Vec<Job> = unchanged.into_iter().map(|target| target.job).collect();
                 let is_last = (index + 1) * BATCH_SIZE >= targets.len();
-                let batch = CleanBatch {
-                    queue,
-plan: &plan,
-                    jobs: &jobs,
-                    removed_before: total.removed,
-                    is_last,
-                };
+                let batch = CleanBatch { queue, plan: &plan, jobs: &jobs, removed_before: total.removed, is_last };
                 let cleaned = self.write_one(capability, self.backend.clean(batch)).await?;
                 (total.removed, total.skipped) = (total.removed + cleaned.removed, total.skipped + cleaned.skipped);
-total.kept += cleaned.kept;
+                total.kept += cleaned.kept;
                 cleaned.error.map_or(Ok(()), Err)?;
             }
             Ok(())

@@ -114,7 +114,7 @@ impl JobAction {
             | Consequence::MayRunWithoutChild
             | Consequence::ParentRunsTwice { .. }
             | Consequence::MayFailParent
-| Consequence::UncheckedSiblings
+            | Consequence::UncheckedSiblings
             | Consequence::MayHaveSucceeded
             | Consequence::WithdrawsResult => is_retry,
             Consequence::EndsReplacing | Consequence::RunsBeforeChildren => {

@@ -2,7 +2,7 @@
 //! them, because the worker will add it again.
 
 use crate::{
-    AddResult, Backend, Capability, Change, Error, ErrorKind, FLOW_JOBS_MAX, Guarded, KeyKind, LogSelection,
+    AddResult, Backend, Capability, Change, Error, ErrorKind, FLOW_JOBS_MAX, Guarded, Intent, KeyKind, LogSelection,
     OriginalAdd, Plan, QueueName, Refusal, Result,
 };
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -82,6 +82,9 @@ impl Guarded {
         }
         self.check_flow_replay(&adds).await?;
         self.read(self.backend.add_flow(&adds, true)).await?;
+        if let Some(OriginalAdd { request, .. }) = adds.first() {
+            self.check_intent(&request.queue, Intent::Add { request, is_duplicate: false }).await?;
+        }
         Ok(self.plan(ReplayFlow { adds }))
     }
 

@@ -54,6 +54,7 @@ impl Guarded {
             return Err(refusal(format!("Job `{}` {reason}.", job.id)));
         }
         let with_deferred_add = self.check_flow_removal(&jobs).await?;
+        self.check_job_change(JobChange::Remove, jobs.iter().collect()).await?;
         Ok(self.plan(RemoveFlow { jobs, kept, selected, with_deferred_add }))
     }
 

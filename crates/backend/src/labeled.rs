@@ -6,9 +6,9 @@ use crate::record::JobEnd;
 use crate::runs::RunHistory;
 use crate::{
     Add, AddEdits, AddRequest, AddResult, AddTarget, AddsMode, Backend, Capabilities, CleanBatch, Cleaned, Cleanup,
-    Guarded, IdentityCheck, Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks, JobSearch, JobsQuery,
-    Key, LogSelection, Omission, OriginalAdd, Outcome, Page, Pages, PreparedAdd, Queue, QueueIdentity, QueueName,
-    QueuePolicy, QueueSystem, Result, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
+    Guarded, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks, JobSearch,
+    JobsQuery, Key, LogSelection, Omission, OriginalAdd, Outcome, Page, Pages, PreparedAdd, Queue, QueueIdentity,
+    QueueName, QueuePolicy, QueueSystem, Result, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
 };
 use std::sync::Arc;
 
@@ -267,6 +267,10 @@ impl Backend for Labeled {
 impl Writer for Labeled {
     fn identity(&self) -> Arc<IdentityCheck> {
         self.inner.identity()
+    }
+
+    async fn check_intent(&self, queue: &QueueName, intent: Intent<'_>) -> Result<()> {
+        self.inner.check_intent(&queue.unlabeled(), intent).await
     }
 
     async fn release(&self, keys: &[Key], drop_deferred: bool) -> Result<Vec<Outcome>> {

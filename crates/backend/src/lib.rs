@@ -40,6 +40,7 @@ mod flows;
 mod guarded;
 mod identity;
 pub mod incidental;
+mod intent;
 mod job;
 pub mod job_options;
 mod key;
@@ -57,6 +58,7 @@ pub mod record;
 mod refusal;
 mod request;
 mod row_limit;
+mod run_order;
 pub mod runs;
 pub mod scripted;
 pub mod status;
@@ -83,6 +85,7 @@ pub use flow_replay::{BatchMember, NOT_SENT_TOGETHER, ReplayFlow, random_uuid};
 pub use flows::{FLOW_JOBS_MAX, RemoveFlow};
 pub use guarded::{Guarded, WriteAccess};
 pub use identity::IdentityCheck;
+pub use intent::Intent;
 pub use job::{
     Job, JobChange, JobDetail, JobField, JobOrder, JobOrigin, JobSearch, JobState, JobsQuery, ListedOptions, RowLinks,
 };

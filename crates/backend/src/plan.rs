@@ -1,8 +1,8 @@
 //! Plans. A preview shows one, and a confirmation applies it. [`Guarded`] has no way to change a server without a plan.
 
 use crate::{
-    AddJob, Backend, Candidate, Cleanup, DeleteSchedule, Guarded, Instant, Job, JobAction, JobChange, JobState, Key, PurgeQueue,
-    QueueName, Refusal, Result, Selection, SetKeyTtl, Target, Targets,
+    AddJob, Backend, Candidate, Cleanup, DeleteSchedule, Guarded, Instant, Intent, Job, JobAction, JobChange, JobState,
+    Key, PurgeQueue, QueueName, Refusal, Result, Selection, SetKeyTtl, Target, Targets,
 };
 use std::collections::HashSet;
 use std::ops::Deref;
@@ -145,6 +145,8 @@ impl Guarded {
         if prefers_newest {
             selected.targets.chunk_by_mut(|a, b| a.level == b.level).for_each(<[_]>::reverse);
         }
+        let jobs = selected.targets.iter().map(|target| &target.job).collect();
+        self.check_job_change(change, jobs).await?;
         skipped.extend(selected.skipped);
         Ok(self.plan(ChangeJobs { change, targets: selected.targets, skipped }))
     }
@@ -159,12 +161,22 @@ impl Guarded {
     ) -> Result<Plan<CleanJobs>> {
         self.capabilities().require(cleanup.capability())?;
         let limit = usize::try_from(cleanup.limit).unwrap_or(usize::MAX);
-        let mut plan = CleanJobs { queue: queue.clone(), cleanup, targets: Vec::new(), kept: 0, spared: Vec::new(), has_more: false };
+        let mut plan = CleanJobs {
+            queue: queue.clone(),
+            cleanup,
+            targets: Vec::new(),
+            kept: 0,
+            spared: Vec::new(),
+            has_more: false,
+        };
         let (mut pages, mut planned) = (self.old_jobs(queue, cleanup), HashSet::new());
         while let Some(mut page) = pages.next().await? {
             // A list that changes while it is read can return a job twice.
             page.rows.retain(|job| planned.insert(job.id.clone()));
             let selected = self.select(JobAction::Clean, Selection::Matching, page.rows).await?;
+            if plan.targets.is_empty() && !selected.targets.is_empty() {
+                self.check_intent(queue, Intent::Jobs(JobChange::Remove, cleanup.state)).await?;
+            }
             plan.kept += selected.skipped.len() as u64;
             plan.spare(selected.skipped.into_iter().map(|(job, _)| job));
             plan.targets.extend(selected.targets);

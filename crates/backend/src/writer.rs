@@ -1,8 +1,8 @@
 //! The changes that a backend can make.
 
 use crate::{
-    AddEdits, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Job, JobChange, Key,
-    ListedJob, LogSelection, OriginalAdd, Outcome, PreparedAdd, Purge, QueueName, Result, SetKeyTtl, Target,
+    AddEdits, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Intent, Job, JobChange,
+    Key, ListedJob, LogSelection, OriginalAdd, Outcome, PreparedAdd, Purge, QueueName, Result, SetKeyTtl, Target,
     async_trait,
 };
 use std::sync::Arc;
@@ -15,6 +15,11 @@ use std::sync::Arc;
 pub trait Writer: Backend {
     /// Returns the record of this backend's reconnects.
     fn identity(&self) -> Arc<IdentityCheck>;
+
+    /// Fails if the server is known to refuse a change, for example because the credentials allow only reading. Changes nothing.
+    async fn check_intent(&self, _queue: &QueueName, _intent: Intent<'_>) -> Result<()> {
+        Ok(())
+    }
 
     /// Releases keys from their owners. `drop_deferred` also removes their deferred adds. [`Guarded`](crate::Guarded) rejects job IDs.
     async fn release(&self, _keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>> {

@@ -4,7 +4,7 @@ use crate::change::exit_code;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress};
 use onceover_actions::queues as actions;
 use onceover_args::queue::{CleanOptions, QueueOptions};
-use onceover_backend::{Backend, Capability, Cleaned, Cleanup, Error, ErrorKind, Guarded, Queue, SetPaused};
+use onceover_backend::{Backend, Capability, Cleaned, Cleanup, Error, ErrorKind, Guarded, Intent, Queue, SetPaused};
 use onceover_views::changes::job_names::ids_sentence;
 use serde_json::json;
 
@@ -13,6 +13,7 @@ pub async fn set_paused(backend: &Guarded, args: &QueueOptions, is_paused: bool)
     let queue = find(backend, args).await?;
     let is_change = queue.is_paused != Some(is_paused) || (!is_paused && queue.stranded > 0);
     if is_change {
+        backend.check_intent(&queue.name, Intent::SetPaused(is_paused)).await?;
         let plan = backend.plan(SetPaused { queue: queue.name.clone(), is_paused });
         note(actions::pause_preview(&queue, is_paused));
         if !args.yes && !is_confirmed(if is_paused { "Pause the queue?" } else { "Resume the queue?" }) {

@@ -34,6 +34,7 @@ pub async fn release(
         return Ok(CHANGED);
     }
     note(format!("{} in {} on {}", visible(&args.key), visible(&key.queue.to_string()), backend.title()));
+    actions::check_release(backend, std::slice::from_ref(&key)).await?;
     let plan = actions::plan_release(backend, std::slice::from_ref(&key), deferred);
     note(actions::preview(&key, deferred));
     if !args.yes && !is_confirmed("Release the key?") {

@@ -1,6 +1,6 @@
 //! Previews the release of several keys.
 
-use crate::keys::{DeferredAdd, can_restore};
+use crate::keys::{DeferredAdd, can_restore, check_release};
 use crate::ui::{FoundKey, FoundKeys, RowSource, Snapshot};
 use onceover_backend::{JobState, Key, KeyKind, Verdict};
 use onceover_views::api::request::{KeyRef, KeySelection, KeysQuery, SeenTtl};
@@ -34,6 +34,7 @@ pub async fn preview(source: &dyn RowSource, selection: KeySelection) -> Result<
         }
     }
     let FoundKeys { keys, has_more, missing } = found;
+    check_release(source.backend(), &keys).await?;
     let deferred_note = match (protected, keys.iter().filter(|key| loses_deferred_add(key)).count() as u64) {
         (0, 0) => None,
         (0, adds) => {

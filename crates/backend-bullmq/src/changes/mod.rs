@@ -6,6 +6,7 @@ pub mod change;
 pub mod control;
 pub mod flow_removal;
 pub mod flow_replay;
+pub mod intent;
 pub mod purge;
 pub mod release;
 pub mod replay;

@@ -91,7 +91,8 @@ async fn early_start(conn: &Connection, parent: &Parent) -> Result<Option<Conseq
     let dependencies = format!("{}:dependencies", parent.hash);
     let mut cursor = "0".to_owned();
     for _ in 0..SIBLINGS_MAX / BATCH_SIZE {
-        let page = conn.try_query_one(cmd("SSCAN").arg(&dependencies).arg(&cursor).arg("COUNT").arg(BATCH_SIZE)).await?;
+        let page =
+            conn.try_query_one(cmd("SSCAN").arg(&dependencies).arg(&cursor).arg("COUNT").arg(BATCH_SIZE)).await?;
         if !is_present(&page) {
             break;
         }

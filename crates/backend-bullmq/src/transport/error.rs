@@ -188,7 +188,7 @@ fn unknown_command(detail: &str) -> String {
 }
 
 /// Explains a `NOPERM` error about a command (`… has no permissions to run the 'scan' command`) or about keys.
-fn explain_noperm(detail: &str) -> String {
+pub fn explain_noperm(detail: &str) -> String {
     let command = detail.split('\'').nth(1).unwrap_or_default();
     match command {
         "scan" => "This Redis user does not have permission to list keys. Grant `+scan`.".to_owned(),

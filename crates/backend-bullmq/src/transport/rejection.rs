@@ -1,5 +1,6 @@
 //! Finds out, without writing, whether Redis rejects adds.
 
+use crate::transport::connection::Connection;
 use crate::transport::replica::Role;
 use crate::transport::servers::Servers;
 use crate::transport::value::text;
@@ -12,19 +13,27 @@ pub async fn read(servers: &Servers) -> Result<Option<String>, Error> {
         return Ok(None);
     }
     for conn in servers.all().await? {
-        conn.headroom().await?;
-        if conn.is_denied("INFO") {
-            continue;
-        }
-        let info = text(&conn.try_query_one(cmd("INFO").arg("replication")).await?).unwrap_or_default();
-        if info.lines().any(|line| line.trim() == "min_slaves_good_slaves:0") {
-            let fix = "Reconnect a replica, or lower `min-replicas-to-write`.";
-            return Ok(Some(format!("Redis at {} has too few replicas, and rejects new jobs. {fix}", conn.address)));
-        }
-        if matches!(conn.try_query_one(&cmd("PING")).await?, Value::ServerError(error) if error.code() == "MISCONF") {
-            let fix = "Check its disk space and its log.";
-            return Ok(Some(format!("Redis at {} cannot save its data, and rejects new jobs. {fix}", conn.address)));
+        if let Some(cause) = of_writes(&conn, "new jobs").await? {
+            return Ok(Some(cause));
         }
     }
     Ok(servers.memory_warning())
+}
+
+/// Returns why one server rejects every write, and the fix. `rejected` names the writes in that text.
+pub async fn of_writes(conn: &Connection, rejected: &str) -> Result<Option<String>, Error> {
+    conn.headroom().await?;
+    if conn.is_denied("INFO") {
+        return Ok(None);
+    }
+    let info = text(&conn.try_query_one(cmd("INFO").arg("replication")).await?).unwrap_or_default();
+    if info.lines().any(|line| line.trim() == "min_slaves_good_slaves:0") {
+        let fix = "Reconnect a replica, or lower `min-replicas-to-write`.";
+        return Ok(Some(format!("Redis at {} has too few replicas, and rejects {rejected}. {fix}", conn.address)));
+    }
+    if matches!(conn.try_query_one(&cmd("PING")).await?, Value::ServerError(error) if error.code() == "MISCONF") {
+        let fix = "Check its disk space and its log.";
+        return Ok(Some(format!("Redis at {} cannot save its data, and rejects {rejected}. {fix}", conn.address)));
+    }
+    Ok(None)
 }

@@ -4,4 +4,5 @@
 pub mod add;
 pub mod background;
 pub mod keys;
+pub mod limits;
 pub mod live;

@@ -122,6 +122,7 @@ async fn release(address: &ServerUrl, named: NamedQueue, args: &ReleaseArgs) -> 
         visible(&queue),
         keys::preview(&key, DeferredAdd::Keep)
     );
+    keys::check_release(&named.backend, std::slice::from_ref(&key)).await.map_err(error_message)?;
     let target = (queue, &args.key, owner, key.has_deferred_add);
     if let Some(response) = args.guard.intercept_release(&summary, &target, &mut key) {
         return response;

@@ -163,7 +163,8 @@ pub async fn change(
     };
     // Jobs that become ready in the same millisecond run in the order of their adds, which need not be that of their due times.
     let is_promotion = change == PlannedChange::Promote;
-    let steps: Vec<_> = targets.chunk_by(|a, b| !is_promotion || a.job.links.add_number < b.job.links.add_number).collect();
+    let steps: Vec<_> =
+        targets.chunk_by(|a, b| !is_promotion || a.job.links.add_number < b.job.links.add_number).collect();
     let mut outcomes = Vec::with_capacity(targets.len());
     for step in steps {
         if is_promotion {

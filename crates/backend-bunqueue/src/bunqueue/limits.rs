@@ -1,0 +1,42 @@
+//! The limits that a bunqueue server applies to the fields of an add that a user can edit.
+
+use crate::Push;
+use onceover_backend::Error;
+use onceover_wire::json::to_json;
+
+const DAY_MS: i64 = 86_400_000;
+/// JavaScript measures text in UTF-16 units.
+const NAME_UNITS_MAX: usize = 256;
+const PAYLOAD_UNITS_MAX: usize = 10 * 1024 * 1024;
+
+pub fn check(Push { fields, data }: &Push) -> Result<(), Error> {
+    let invalid = |field: &'static str, rule: &str| {
+        Err(Error::invalid(field, format!("On a bunqueue server, `{field}` must {rule}.")))
+    };
+    let queue = fields["queue"].as_str().unwrap_or_default();
+    if queue.is_empty() || !queue.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_-.:".contains(&byte)) {
+        return invalid("queue", "consist of A-Z, a-z, 0-9 and `_ - . :`");
+    }
+    for field in ["queue", "name"] {
+        if fields[field].as_str().unwrap_or_default().encode_utf16().count() > NAME_UNITS_MAX {
+            return invalid(field, &format!("have at most {NAME_UNITS_MAX} characters"));
+        }
+    }
+    if data.as_deref().is_some_and(|data| to_json(data).encode_utf16().count() > PAYLOAD_UNITS_MAX) {
+        return invalid("data", "be at most 10 MiB as JSON");
+    }
+    let priorities = if fields["groupId"].is_null() { -1_000_000..=1_000_000 } else { 0..=2_097_151 };
+    let ranges = [
+        ("priority", &fields["priority"], priorities),
+        ("delay", &fields["delay"], 0..=365 * DAY_MS),
+        ("maxAttempts", &fields["maxAttempts"], 1..=1_000),
+        ("backoff", &fields["backoff"], 0..=DAY_MS),
+        ("backoff.delay", &fields["backoff"]["delay"], 0..=DAY_MS),
+    ];
+    for (field, value, range) in ranges {
+        if value.as_f64().is_some_and(|value| !range.contains(&(value as i64))) {
+            return invalid(field, &format!("be between {} and {}", range.start(), range.end()));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,33 @@
+//! Finds the refusals of a server before a change is sent.
+
+use crate::{Client, Push, ServerKind};
+use onceover_backend::{Error, Intent, QueueName};
+use serde_json::{Value, json};
+
+impl Client {
+    pub(crate) async fn check_intent(&self, queue: &QueueName, intent: Intent<'_>) -> Result<(), Error> {
+        if self.connection.is_http() {
+            // This command needs write access, and has no effect over HTTP. Only a read-only link makes it an error.
+            let _response = self.connection.try_query(json!({ "cmd": "UnsubscribeEvents" })).await?;
+        }
+        let Intent::Add { request, is_duplicate } = intent else { return Ok(()) };
+        let push = Push::from(request);
+        match self.kind() {
+            ServerKind::Bunqueue => crate::bunqueue::limits::check(&push),
+            ServerKind::Onceover if is_duplicate => Ok(()),
+            ServerKind::Onceover => self.check_group(queue, &push.fields).await,
+        }
+    }
+
+    async fn check_group(&self, queue: &QueueName, fields: &Value) -> Result<(), Error> {
+        let Some(max) = fields["groupMaxSize"].as_u64() else { return Ok(()) };
+        let Some(group) = fields["groupId"].as_str() else { return Ok(()) };
+        let request = json!({ "cmd": "GetGroupJobsCount", "queue": queue.name, "groupId": group });
+        if self.connection.query(request).await?["data"]["count"].as_u64() < Some(max) {
+            return Ok(());
+        }
+        let message =
+            format!("Group `{group}` has reached its maximum size of {max}. Wait until one of its jobs has started.");
+        Err(Error::invalid("groupMaxSize", message))
+    }
+}
