@@ -10,7 +10,7 @@ use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::api::worker_command::Claim;
 use onceover_engine::model::ids::{Generation, JobId};
 use onceover_views::api::result::{Outcome, done, refused};
-use onceover_views::api::view::{Action, ActionResult, ApiError, RefusalCode};
+use onceover_views::api::view::{Action, ActionResult, RefusalCode};
 use onceover_views::text::words::short_id;
 
 /// Replaces the payload of a job that has not started, or has failed. Refuses if `generation` or the payload's `version` is out of
@@ -58,32 +58,23 @@ fn edit_refused(core: &CoreView<'_>, id: &JobId, generation: u64, text: &str) ->
 pub async fn return_to_waiting(broker: &BrokerHandle, id: String) -> Outcome {
     let job = JobId::parse(&id);
     let job_id = job.clone();
-    let refusal = read_core(broker, move |core| match core.engine.job_by_id(&job_id) {
-        None => Some(job_gone(&job_id)),
-        Some(job) => {
-            let reason = refusal(core, Action::Return, job);
-            reason.map(|reason| {
-                refused(RefusalCode::NotPossible, format!("Cannot move job {} to waiting. {reason}", short_id(&job_id)))
-            })
-        }
-    });
-    if let Some(refusal) = refusal.await? {
-        return Ok(refusal);
-    }
-    let claim = current_claim(broker, &job).await?;
+    let claim = match read_core(broker, move |core| abandoned_claim(core, job_id)).await? {
+        Ok(claim) => claim,
+        Err(refusal) => return Ok(*refusal),
+    };
     let message = format!("Job {} is waiting again.", short_id(&job));
     run_command(broker, Command::Job(JobCommand::MoveToWait { claim }), job, message, Action::Return).await
 }
 
-/// Returns a claim with the job's current lock token, so that the command cannot affect a later delivery.
-async fn current_claim(broker: &BrokerHandle, id: &JobId) -> Result<Claim, ApiError> {
-    let id = id.clone();
-    read_core(broker, move |core| {
-        let delivery = core.engine.job_by_id(&id).and_then(|job| job.delivery.as_deref());
-        let token = delivery.and_then(|delivery| delivery.lock.as_ref()).map(|lock| lock.token.to_string());
-        Claim { id, token }
-    })
-    .await
+/// Checks a delivery and takes its lock token in one read, so that the command cannot affect a later delivery.
+fn abandoned_claim(core: &CoreView<'_>, id: JobId) -> Result<Claim, Box<ActionResult>> {
+    let job = core.engine.job_by_id(&id).ok_or_else(|| Box::new(job_gone(&id)))?;
+    if let Some(reason) = refusal(core, Action::Return, job) {
+        let message = format!("Cannot move job {} to waiting. {reason}", short_id(&id));
+        return Err(Box::new(refused(RefusalCode::NotPossible, message)));
+    }
+    let lock = job.delivery.as_deref().and_then(|delivery| delivery.lock.as_ref());
+    Ok(Claim { token: lock.map(|lock| lock.token.to_string()), id })
 }
 
 pub fn job_gone(id: &JobId) -> ActionResult {
