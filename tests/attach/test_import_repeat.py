@@ -34,6 +34,16 @@ def many_jobs():
         yield os.path.join(folder, "crashed.db")
 
 
+def test_same_id_and_timestamp():
+    """a local job with the same ID and timestamp counts as the imported one only if its payload is the same"""
+    with Server() as server, Broker() as broker, broker.connect() as local:
+        for wire, amount in ((server.wire, 1), (local, 2)):
+            push(wire, jobId="same", timestamp=1.7e12)
+            push(wire, jobId="different", timestamp=1.7e12, data={"amount": amount})
+        stop(server)
+        contains(run_import(server.file, broker.data), "Already imported earlier: 1 job", "a different job here has the same ID")
+
+
 def test_only_new_jobs():
     """finished, canceled and deleted things stay gone, after a restart and from a copy; new jobs come in"""
     with Server() as server, Broker() as broker:

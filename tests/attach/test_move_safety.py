@@ -174,18 +174,54 @@ def test_many_keys():
 
 def test_interrupted_schedule():
     """a repeated move recognizes the schedule that it has sent"""
-    def disconnect(command, forward):
-        response = forward(command)
-        if command["cmd"] == "Cron":
-            raise Disconnect
-        return response
-
-    with Server() as server, Broker() as broker, broker.connect() as local, Relay(server.port, disconnect) as relay:
+    with Server() as server, Broker() as broker, broker.connect() as local, Relay(server.port, disconnect_after("Cron")) as relay:
         local.call("Cron", name="hourly", queue="q", jobName="n", data={}, repeatEvery=3_600_000)
         contains(move(broker, relay.url, code=1), "interrupted", 'leave queue "q" paused', ": no jobs.")
         relay.hook = None
         contains(result_of(move(broker, relay.url)), ": 1 schedule.")
         same((local.call("CronList")["crons"], len(server.wire.call("CronList")["crons"])), ([], 1))
+
+
+def disconnect_after(name):
+    def hook(command, forward):
+        response = forward(command)
+        if command["cmd"] == name:
+            raise Disconnect
+        return response
+
+    return hook
+
+
+def test_schedule_edited_after_an_interruption():
+    """a repeated move does not take the server's earlier version for the local schedule"""
+    with Server() as server, Broker() as broker, broker.connect() as local, Relay(server.port, disconnect_after("Cron")) as relay:
+        local.call("Cron", name="hourly", queue="q", jobName="n", data={"v": 1}, repeatEvery=3_600_000)
+        move(broker, relay.url, code=1)
+        relay.hook = None
+        local.call("Cron", name="hourly", queue="q", jobName="n", data={"v": 2}, repeatEvery=3_600_000)
+        result = result_of(move(broker, relay.url))
+        same(len(local.call("CronList")["crons"]), 1)
+        contains(result, "sent an earlier version")
+        server.wire.call("CronDelete", name="hourly")
+        contains(result_of(move(broker, relay.url)), ": 1 schedule.")
+
+
+def test_resumed_after_an_interruption():
+    """a job that the server has run and removed is not sent again, and an edited one is reported as being on both sides"""
+    with Server() as server, Broker() as broker, broker.connect() as local, Relay(server.port, disconnect_after("PUSHB")) as relay:
+        for job_id in ("a-ran", "b-edited", "c-waits"):
+            push(local, "q", job_id, removeOnComplete=True)
+        move(broker, relay.url, code=1)
+        relay.hook = None
+        server.wire.call("Resume", queue="q")
+        finish(server.wire, "q", "ACK")
+        contains(move(broker, relay.url, code=1), "not paused there now")
+        local.call("Cancel", id="a-ran")
+        rows("pause", server.url, "--queue", "q", "--yes", AUTH_TOKENS=TOKEN)
+        local.call("Update", id="b-edited", data={"v": 2})
+        local.call("Resume", queue="q")
+        contains(move(broker, relay.url), "was resumed, reset or restored", 'both sides; check before running (1 job):\n  "b-edited"')
+        same((job_ids(local, "q"), job_ids(server.wire, "q")), (["b-edited"], ["b-edited", "c-waits"]))
 
 
 def test_rate_limited_requests():
@@ -227,12 +263,6 @@ def test_canceled():
         assert process.returncode != 0, output
         return output
 
-    def disconnect(command, forward):
-        response = forward(command)
-        if command["cmd"] == "PUSHB":
-            raise Disconnect
-        return response
-
     def state():
         return [(len(job_ids(wire, "q")), wire.call("IsPaused", queue="q")["paused"]) for wire in (local, server.wire)]
 
@@ -240,7 +270,7 @@ def test_canceled():
         local.call("PUSHB", queue="q", jobs=[{"name": "n", "data": {}}] * 510)
         contains(cancel_at("PUSHB", 1), "canceled", "repeat the move", ": 500 jobs.")
         same(state(), [(10, False), (500, False)])
-        relay.hook = disconnect
+        relay.hook = disconnect_after("PUSHB")
         move(broker, relay.url, code=1)
         contains(cancel_at("Pause", 1), "canceled", 'leave queue "q" paused')
         same(state(), [(10, True), (510, True)])

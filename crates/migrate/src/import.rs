@@ -19,14 +19,15 @@ use database::{BunqueueError, BunqueueFile};
 use onceover_activity::{Outcome, quoted};
 use onceover_backend::BoxFuture;
 use onceover_broker::{BrokerDown, BrokerHandle, CoreView, Progress};
-use onceover_engine::api::command::{Command, ImportItem, ImportedState, SourceJob};
+use onceover_engine::api::command::{Command, ImportItem, ImportedJob, ImportedState, SourceJob};
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::import_log::{ImportKind, ImportLogChange, ImportLogEntry};
 use onceover_store::StoreError;
+use onceover_wire::json::to_json_value;
 use queue_names::QueueNames;
 use reader::{Content, Entry, Stop};
-use report::ImportReport;
+use report::{ImportReport, Reason};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -232,9 +233,27 @@ fn compare_with_log(core: &CoreView<'_>, mut batch: Vec<Entry>) -> Result<Vec<En
         };
         if is_logged {
             entry.content = Content::Logged;
+        } else if let ImportItem::Job(job) = item
+            && has_lookalike(core, job)?
+        {
+            entry.content = Content::Skipped(Reason::IdInUse.into());
         }
     }
     Ok(batch)
+}
+
+/// Returns whether a different local job has the same ID and creation time. A client can choose both, so they do not prove identity.
+fn has_lookalike(core: &CoreView<'_>, job: &ImportedJob) -> Result<bool, StoreError> {
+    let Some(local) = core.engine.job_by_id(&job.source.id) else { return Ok(false) };
+    if !local.has_custom_id
+        || local.created_at != job.source.log_entry.created_at
+        || !job.source.predecessors.is_empty()
+    {
+        return Ok(false);
+    }
+    let value = |data: Option<&[u8]>| data.map(to_json_value).unwrap_or_default();
+    Ok(local.spec.name != job.add.spec.name
+        || value(core.payload_of(local)?.as_deref()) != value(job.add.data.as_deref()))
 }
 
 /// Returns whether the import log has the job, and fills in the earlier jobs with its ID.

@@ -5,6 +5,7 @@ use crate::Error;
 use crate::plural::counted;
 use onceover_store::{remove, with_suffix};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
@@ -22,6 +23,12 @@ pub(super) struct Journal {
     /// Schedules whose names were free on the server, and that may have been sent since.
     #[serde(default)]
     pub(super) schedules: Vec<Arc<str>>,
+    /// The digest of each of those schedules as it was sent. Older versions did not record it.
+    #[serde(default)]
+    pub(super) digests: BTreeMap<Arc<str>, u64>,
+    /// The queues have been paused on both sides, and both may have some of the jobs.
+    #[serde(default)]
+    pub(super) is_copying: bool,
 }
 
 /// A queue's state before its move started.
@@ -43,7 +50,7 @@ impl PauseState {
 
 impl Journal {
     pub(super) fn new(to: &str, queues: Vec<PauseState>) -> Journal {
-        Journal { to: to.to_owned(), queues, schedules: Vec::new() }
+        Journal { to: to.to_owned(), queues, schedules: Vec::new(), digests: BTreeMap::new(), is_copying: false }
     }
 
     /// Reads the journal of an interrupted move. That move must continue to the same server, which may already have some of the jobs.

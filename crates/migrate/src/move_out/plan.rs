@@ -44,6 +44,8 @@ pub(super) struct Targets {
     pub(super) schedules: BTreeMap<Arc<str>, Option<Schedule>>,
     /// By label: the local value, and whether it is to be copied.
     pub(super) settings: HashMap<String, (Value, bool)>,
+    /// The queues whose jobs an interrupted move may have sent.
+    pub(super) interrupted: Vec<Arc<str>>,
     /// The queues that were paused locally.
     pub(super) paused: HashSet<Arc<str>>,
     /// Those of `paused` that will not be paused on the server.

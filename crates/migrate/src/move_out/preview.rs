@@ -29,6 +29,8 @@ impl Mover {
         let mut notes = survey.notes();
         (self.report, self.targets.seen_jobs) = (survey.report, survey.seen);
         if let Some(journal) = &interrupted {
+            notes.extend(self.check_pauses(journal).await?);
+            self.targets.interrupted = journal.queue_names();
             self.report_sent_jobs(survey.kept, &journal.queue_names()).await?;
         }
         for round in queues::rounds(queues, interrupted.as_ref()) {
@@ -47,7 +49,7 @@ impl Mover {
             self.targets.paused.extend(paused.map(|state| Arc::clone(&state.queue)));
             self.report_pause_collisions(&journal.queues);
             self.copy_settings(&round, true).await?;
-            self.preview_schedules(&round, &journal.schedules).await?;
+            self.preview_schedules(&round, &journal).await?;
         }
         for jobs in Vec::from_iter(survey.jobs).chunks(MAX_REQUESTS) {
             self.check_canceled()?;

@@ -89,7 +89,10 @@ impl Mover {
         }
         let is_resumed = journal.is_some();
         let current = match journal {
-            Some(current) => current,
+            Some(current) => {
+                self.check_pauses(current).await?;
+                current
+            }
             None => {
                 let mut new = self.new_journal(&queues).await?;
                 self.keep_to_planned_pauses(&mut new.queues);
@@ -104,11 +107,15 @@ impl Mover {
             .await?;
         self.server.require(queues.iter().map(|queue| json!({ "cmd": "Pause", "queue": queue })).collect()).await?;
         self.copy_settings(queues, false).await?;
+        current.is_copying = true;
+        current.write(&self.broker.data_file())?;
         // Schedules go first because they create jobs.
         self.move_schedules(queues, current).await?;
         let is_complete = self.move_jobs(queues).await?;
         // Jobs of an interrupted move may still exist on both sides until all of them have been checked.
         if is_complete || !is_resumed {
+            current.is_copying = false;
+            current.write(&self.broker.data_file())?;
             self.restore_pause_states(&current.queues).await?;
             // Moving an empty queue can consist of nothing but its pause.
             let is_copied = |state: &&PauseState| !state.paused_there && state.stays_paused_on_server();
@@ -117,6 +124,34 @@ impl Mover {
             *journal = None;
         }
         Ok(is_complete)
+    }
+
+    /// Fails unless the server still has the pauses of an interrupted move. Without them, a job that the server lacks may have run there,
+    /// or the address may lead to another server. Returns a warning for each queue that has lost its local pause.
+    pub(super) async fn check_pauses(&mut self, journal: &Journal) -> Result<Vec<String>, Error> {
+        let mut warnings = Vec::new();
+        if !journal.is_copying {
+            return Ok(warnings);
+        }
+        for PauseState { queue, paused_here, paused_there, .. } in
+            self.new_journal(&journal.queue_names()).await?.queues
+        {
+            if !paused_there {
+                return Err(Error::Move(format!(
+                    "The interrupted move paused queue {queue:?} on {}, but it is not paused there now. If the queue was resumed, or the \
+                     address now leads to another server, jobs could run twice. Check the server, and remove the local jobs that have run \
+                     there. Then pause the server's queue with `onceoverd pause`, and repeat the move.",
+                    self.server.address()
+                )));
+            }
+            if !paused_here {
+                warnings.push(format!(
+                    "Warning: the local queue {queue:?} was resumed, reset or restored after the interruption. A job that has run here \
+                     since then may also be on the server, and would run again."
+                ));
+            }
+        }
+        Ok(warnings)
     }
 
     /// Reads the pause states of queues on both sides.

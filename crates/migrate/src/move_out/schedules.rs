@@ -25,14 +25,14 @@ struct Movable {
 }
 
 impl Mover {
-    pub(super) async fn preview_schedules(&mut self, queues: &[Arc<str>], sent: &[Arc<str>]) -> Result<(), Error> {
+    pub(super) async fn preview_schedules(&mut self, queues: &[Arc<str>], journal: &Journal) -> Result<(), Error> {
         let mut schedules = self.local_schedules(queues).await?;
         self.targets.schedules.extend(schedules.iter().map(|schedule| (Arc::clone(&schedule.rule.name), None)));
         schedules.retain(|schedule| {
             let option = unknown_option(schedule);
             option.inspect(|option| self.report.skip(Problem::ScheduleOption, &label(schedule), option)).is_none()
         });
-        let movable = self.check_names(&schedules, sent).await?;
+        let movable = self.check_names(&schedules, journal).await?;
         for schedule in movable.new.into_iter().chain(movable.already_stored) {
             self.report.schedules += 1;
             self.targets.schedules.insert(Arc::clone(&schedule.rule.name), Some(schedule));
@@ -64,8 +64,9 @@ impl Mover {
             if self.progress.is_canceled() {
                 break;
             }
-            let Movable { new, already_stored: mut stored } = self.check_names(schedules, &journal.schedules).await?;
+            let Movable { new, already_stored: mut stored } = self.check_names(schedules, journal).await?;
             journal.schedules.extend(new.iter().map(|schedule| Arc::clone(&schedule.rule.name)));
+            journal.digests.extend(new.iter().map(|schedule| (Arc::clone(&schedule.rule.name), digest(schedule))));
             journal.write(&self.broker.data_file())?;
             let responses = self.server.send_encoded(&new.iter().map(cron).collect::<Vec<_>>()).await?;
             let records = self.fetch_schedules(&new).await?;
@@ -95,13 +96,18 @@ impl Mover {
     }
 
     /// Reports the schedules whose names are taken. The server does not return a schedule's payload, so one that looks the same counts
-    /// as ours only if an interrupted move has `sent` it.
-    async fn check_names(&mut self, schedules: &[Schedule], sent: &[Arc<str>]) -> Result<Movable, Error> {
+    /// as ours only if an interrupted move has sent this very definition.
+    async fn check_names(&mut self, schedules: &[Schedule], journal: &Journal) -> Result<Movable, Error> {
         let mut movable = Movable::default();
         for (schedule, record) in schedules.iter().zip(self.fetch_schedules(schedules).await?) {
             match record {
                 None => movable.new.push(schedule.clone()),
-                Some(record) if sent.contains(&schedule.rule.name) && matches(schedule, &record) => {
+                Some(_) if journal.digests.get(&schedule.rule.name).is_some_and(|sent| *sent != digest(schedule)) => {
+                    let detail =
+                        "the interrupted move sent an earlier version; delete that on the server, then repeat the move";
+                    self.report.skip(Problem::ScheduleNameTaken, &label(schedule), detail);
+                }
+                Some(record) if journal.schedules.contains(&schedule.rule.name) && matches(schedule, &record) => {
                     movable.already_stored.push(schedule.clone());
                 }
                 Some(record) => self.report_taken_name(schedule, &record),
@@ -143,6 +149,10 @@ impl Mover {
 /// Compares the definitions, which running a schedule does not change.
 fn is_same(one: &Schedule, other: &Schedule) -> bool {
     one.rule == other.rule && one.data == other.data
+}
+
+fn digest(schedule: &Schedule) -> u64 {
+    onceover_backend::hash_of(&cron(&Schedule { executions: 0, ..schedule.clone() }))
 }
 
 /// Returns the name of an option that a copy of the schedule would lack.

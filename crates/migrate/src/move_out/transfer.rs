@@ -83,6 +83,12 @@ impl Mover {
     pub(super) async fn is_already_stored(&mut self, job: &OutgoingJob) -> Result<bool, Error> {
         match self.fetch(job).await? {
             Some(record) if job.compare(&record) == Comparison::Identical => return Ok(true),
+            Some(record)
+                if job.compare(&record) == Comparison::Altered
+                    && self.targets.interrupted.contains(&job.local.queue) =>
+            {
+                self.report.skip_job(Problem::OnBothSides, &job.local, "");
+            }
             Some(record) => self.report_taken_id(&job.local, &record),
             None => self.report.skip_job(Problem::IdTaken, &job.local, "the server's job has just been removed"),
         }
