@@ -10,7 +10,7 @@ from kit.assertions import PATIENCE_S, contains, same
 
 ACTIONS = ("retry", "promote", "remove", "replay")
 # The requests that carry a retry or an add, on any server.
-WRITES = (b"\r\nEVAL\r\n", b"RetryDlq", b"PUSH")
+WRITES = (b"\r\nEVAL\r\n", b"RetryDlq", b"\xa4PUSH", b"/commands/PUSH")
 
 
 def stderr(t, name, *args):
