@@ -1,8 +1,11 @@
 """`remove --copies` deletes only consecutive jobs that are identical in every way."""
 import contextlib
+import math
 import os
 import pty
 import subprocess
+
+import msgpack
 
 from actions.places import HOUR, on
 from attach.servers import onceoverd, rows
@@ -44,6 +47,13 @@ def test_only_exact_bunqueue_copies_are_removed(broker):
             return wire.call("PUSH", queue=queue, name=name, data=data, **options)["id"]
 
         check_cases(f"127.0.0.1:{broker.port}", add, lambda name: {"uniqueKey": name})
+
+
+def test_payloads_that_differ_only_outside_json(broker):
+    values = [math.inf, -math.inf, None, None, msgpack.Timestamp(0), "1970-01-01T00:00:00.000Z"]
+    with broker.connect() as wire:
+        jobs = [wire.call("PUSH", queue="q", name="set", data={"limit": value})["id"] for value in values]
+    assert [row["id"] for row in rows("remove", f"127.0.0.1:{broker.port}", "--queue", "q", "--copies", "set", "--yes")] == [jobs[3]]
 
 
 @contextlib.contextmanager

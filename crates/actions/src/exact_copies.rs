@@ -3,7 +3,8 @@
 use crate::patterns::copies::QUEUED;
 use crate::patterns::ids::ANY;
 use onceover_backend::{
-    Backend, BoxFuture, Error, ErrorKind, Job, JobAction, JobChange, JobState, JobsQuery, Result, budget::BATCH_SIZE,
+    Backend, BoxFuture, Error, ErrorKind, Guarded, Job, JobAction, JobChange, JobState, JobsQuery, Result,
+    budget::BATCH_SIZE,
 };
 use onceover_views::text::content::incomplete_note;
 use onceover_views::text::words::{code, count};
@@ -11,6 +12,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 /// The part of each payload that is kept for the preview.
 const EXCERPT_BYTES: usize = 100;
+/// What an infinity, a date, binary data and other MessagePack values leave in JSON.
+const CONVERTED: [&str; 4] = ["null", "Z\"", "\"data:", "\"ext:"];
 
 /// Series of identical jobs. Each has at least two, and the first is the one to keep.
 #[derive(Debug)]
@@ -22,9 +25,9 @@ pub struct ExactCopies {
 
 impl ExactCopies {
     /// Searches the jobs with a name, or with [`ANY`] all jobs. Fails unless the whole queue can be read.
-    pub fn find<'a>(backend: &'a dyn Backend, queue: &'a str, name: &'a str) -> BoxFuture<'a, Result<ExactCopies>> {
+    pub fn find<'a>(backend: &'a Guarded, queue: &'a str, name: &'a str) -> BoxFuture<'a, Result<ExactCopies>> {
         Box::pin(async move {
-            let (jobs, gaps) = read_queue(backend, queue).await?;
+            let Listing { jobs, gaps, inexact } = read_queue(backend, queue).await?;
             let now = backend.now().await?;
             let mut identities = Vec::with_capacity(jobs.len());
             let mut uncompared = 0;
@@ -34,7 +37,15 @@ impl ExactCopies {
                 identities.push(if is_selected { identity(job, now) } else { None });
             }
             exclude_linked(backend, &jobs, &mut identities).await?;
-            Ok(ExactCopies { series: split_into_series(&jobs, &identities, &gaps), uncompared })
+            let mut series = Vec::new();
+            for equal in split_into_series(&jobs, &identities, &gaps) {
+                if inexact.contains(&equal[0].id) {
+                    series.extend(split_by_bytes(backend, equal, &mut uncompared).await?);
+                } else {
+                    series.push(equal);
+                }
+            }
+            Ok(ExactCopies { series, uncompared })
         })
     }
 
@@ -69,16 +80,30 @@ impl ExactCopies {
     }
 }
 
-/// Returns the jobs that have yet to run, in the server's order, and the indexes before which a job may be missing.
-async fn read_queue(backend: &dyn Backend, queue: &str) -> Result<(Vec<Job>, HashSet<usize>)> {
+struct Listing {
+    /// The jobs that have yet to run, in the server's order.
+    jobs: Vec<Job>,
+    /// The indexes before which a job may be missing.
+    gaps: HashSet<usize>,
+    /// The IDs of the jobs whose JSON can stand for several payloads.
+    inexact: HashSet<String>,
+}
+
+async fn read_queue(backend: &dyn Backend, queue: &str) -> Result<Listing> {
     let states = [&QUEUED[..], &[JobState::WaitingChildren]].concat();
     let query = JobsQuery { queue: Some(queue.to_owned()), states, with_options: true, ..JobsQuery::default() };
     let mut pages = backend.jobs(query);
     let mut jobs = Vec::new();
     let mut page_starts = HashSet::new();
+    let mut inexact = HashSet::new();
     while let Some(page) = pages.next().await? {
         page_starts.insert(jobs.len());
-        jobs.extend(page.rows.into_iter().map(|job| job.truncated(EXCERPT_BYTES)));
+        for job in page.rows {
+            if job.queue.prefix.is_none() && CONVERTED.iter().any(|text| job.data.known_text().contains(text)) {
+                inexact.insert(job.id.clone());
+            }
+            jobs.push(job.truncated(EXCERPT_BYTES));
+        }
     }
     if let Some(reasons) = incomplete_note(&pages.omissions(), "job") {
         let message = format!("{reasons} Nothing was changed, because --copies needs the complete list.");
@@ -89,10 +114,30 @@ async fn read_queue(backend: &dyn Backend, queue: &str) -> Result<(Vec<Job>, Has
         let Some(first) = jobs.iter().find(|job| job.state == state) else { continue };
         let current = backend.job(&first.queue.to_string(), &first.id).await?;
         if current.is_none_or(|detail| detail.job.state != state) {
-            return Ok((jobs, page_starts));
+            return Ok(Listing { jobs, gaps: page_starts, inexact });
         }
     }
-    Ok((jobs, HashSet::new()))
+    Ok(Listing { jobs, gaps: HashSet::new(), inexact })
+}
+
+/// Divides jobs that have the same JSON by their stored payloads.
+async fn split_by_bytes(backend: &Guarded, jobs: Vec<Job>, uncompared: &mut u64) -> Result<Vec<Vec<Job>>> {
+    let mut series: Vec<Vec<Job>> = Vec::new();
+    let mut previous = None;
+    for job in jobs {
+        let bytes = match backend.packed_payload(&job).await {
+            Err(error) if matches!(error.kind, ErrorKind::Forbidden | ErrorKind::InvalidInput) => None,
+            bytes => bytes?,
+        };
+        *uncompared += u64::from(bytes.is_none());
+        match series.last_mut() {
+            Some(equal) if bytes.is_some() && bytes == previous => equal.push(job),
+            _ => series.push(vec![job]),
+        }
+        previous = bytes;
+    }
+    series.retain(|jobs| jobs.len() > 1);
+    Ok(series)
 }
 
 #[derive(PartialEq, Eq)]

@@ -79,6 +79,11 @@ impl Guarded {
         })
     }
 
+    /// Reads a job's current payload, if its server stores MessagePack.
+    pub async fn packed_payload(&self, job: &Job) -> Result<Option<Vec<u8>>> {
+        Ok(self.read(self.backend.rebuild_add(job, true)).await?.request.packed.map(|bytes| bytes.to_vec()))
+    }
+
     pub async fn plan_add(&self, queue: QueueName, mut job: NewJob) -> Result<Plan<AddJob>> {
         let edits = AddEdits { data: Some(std::mem::take(&mut job.data)), job: Some(job) };
         self.plan_request(&AddRequest { queue, ..AddRequest::default() }, &edits).await

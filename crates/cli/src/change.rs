@@ -222,7 +222,7 @@ async fn find_one(backend: &dyn Backend, args: &ChangeOptions, id: &str) -> Resu
 }
 
 /// Searches for exact copies. If there are none, prints that.
-async fn find_copies(backend: &dyn Backend, queue: &str, name: &str) -> Result<ExactCopies, Error> {
+async fn find_copies(backend: &Guarded, queue: &str, name: &str) -> Result<ExactCopies, Error> {
     let copies = ExactCopies::find(backend, queue, name).await?;
     if copies.uncompared > 0 {
         terminal::warn(&format!(
