@@ -1,4 +1,6 @@
 """What a server would refuse is refused before the confirmation."""
+from pathlib import Path
+
 import pytest
 
 from attach.servers import documented_rules
@@ -22,6 +24,7 @@ def assert_all_refused(t, reason, restrict=lambda: None):
         assert_refused(t, command, reason)
     t.connect()
     t.refusal("jobsPreview", action="retry", jobs=MATCHING | {"state": "failed"})
+    contains(t.rpc("releasePreview", queue="q", key="k")["reason"], reason)
     t.refusal("keysPreview", keys={"by": "refs", "keys": [t.key_ref("k")]})
 
 
@@ -44,7 +47,8 @@ def test_too_few_replicas(t):
 
 @pytest.mark.parametrize("server", [(OnceoverLink,)])
 def test_read_only_link(t):
-    t.server.broker.rpc({"type": "changeSetting", "change": {"setting": "readOnly", "on": True}})
+    [file] = Path(t.server.broker.data).glob("*look-token")
+    t.address = t.server.address(secret=file.read_text().strip())
     assert_all_refused(t, "This link is read-only")
 
 
@@ -52,7 +56,7 @@ def test_read_only_link(t):
 def test_limits_of_an_add(t):
     """the preview agrees with the server on both sides of each limit"""
     year = 365 * 86_400_000
-    cases = [("q", f"--delay={delay}ms", {"delay": delay}) for delay in (year, year + 1)]
+    cases = [("q", f"--delay={delay}ms", {"delay": float(delay)}) for delay in (year, year + 1)]
     cases += [("q", f"--name={name}", {"name": name}) for name in ("é" * 256, "n" * 257, "😀" * 129)]
     cases += [(queue, "--name=n", {}) for queue in ("a b", "x" * 256, "y" * 257)]
     for t.queue, flag, fields in cases:

@@ -168,7 +168,7 @@ impl Connection {
                 QueueQuery::KeyScenario(query) => crate::key_history::scenario(self, query).await?,
                 QueueQuery::Why { queue, key } => Reply::Why(details::why::search(self, queue, key).await?),
                 QueueQuery::ReleasePreview { queue, key } => {
-                    Reply::ReleasePreview(details::key::open(self, queue, key, false).await?.release)
+                    Reply::ReleasePreview(ui::key_preview::preview_one(self, queue, key).await?)
                 }
                 QueueQuery::KeysPreview { keys } => Reply::KeysPreview(ui::key_preview::preview(self, keys).await?),
                 QueueQuery::Adds(query) => {

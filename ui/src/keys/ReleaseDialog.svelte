@@ -41,7 +41,8 @@
   const off = $derived.by(() => {
     if (gone) return 'This key is no longer held, so there is nothing to release.';
     if (changed) return refusal ?? 'This key changed after you opened this dialog.';
-    return preview.allowed ? null : (preview.reason ?? 'This action is not available right now.');
+    const { allowed, reason } = preview.allowed && current ? current : preview;
+    return allowed ? null : (reason ?? 'This action is not available right now.');
   });
 
   // A prop can be invalidated without changing, which must not reset what the user saw.

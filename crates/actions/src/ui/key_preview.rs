@@ -1,15 +1,28 @@
-//! Previews the release of several keys.
+//! Previews the release of keys.
 
 use crate::keys::{DeferredAdd, can_restore, check_release};
+use crate::ui::details::{self, DetailSource};
 use crate::ui::{FoundKey, FoundKeys, RowSource, Snapshot};
-use onceover_backend::{JobState, Key, KeyKind, Verdict};
+use onceover_backend::{Intent, JobState, Key, KeyKind, Verdict};
 use onceover_views::api::request::{KeyRef, KeySelection, KeysQuery, SeenTtl};
-use onceover_views::api::view::{self, ApiError, KeyGroup, KeysPreview};
+use onceover_views::api::view::{self, ApiError, KeyGroup, KeysPreview, ReleasePreview};
 use onceover_views::changes::keys::{check_limit, describe_owners};
 use onceover_views::query::limits::{BULK_KEYS_MAX, SAMPLE_ROWS};
 use onceover_views::text::plan::joined;
 use onceover_views::text::words::{backend_state_view, count, plural, state_name};
 use std::collections::BTreeMap;
+
+/// Adds the server's refusal, if any, to the preview in a key's drawer.
+pub async fn preview_one(source: &dyn DetailSource, queue: String, key: String) -> Result<ReleasePreview, ApiError> {
+    let preview = details::key::open(source, queue.clone(), key.clone(), false).await?.release;
+    if preview.allowed
+        && let Some(queue) = source.find_queue(&queue).await?
+        && let Err(error) = source.backend().check_intent(&queue.name, Intent::Release(&key)).await
+    {
+        return Ok(ReleasePreview { allowed: false, reason: Some(error.message), ..preview });
+    }
+    Ok(preview)
+}
 
 pub async fn preview(source: &dyn RowSource, selection: KeySelection) -> Result<KeysPreview, ApiError> {
     let seen =
