@@ -91,6 +91,7 @@ def rust_client():
 @pytest.fixture(autouse=True)
 def own_activity_log(tmp_path_factory, monkeypatch):
     monkeypatch.setenv("ONCEOVER_ACTIVITY_LOG", str(tmp_path_factory.mktemp("activity") / "commands.jsonl"))
+    monkeypatch.setenv("ONCEOVER_SAVED_JOBS", str(tmp_path_factory.mktemp("saved") / "saved-jobs.db"))
 
 
 @pytest.fixture

@@ -208,7 +208,10 @@ fn start_broker(launch: &Launch, connections: &Connections) -> Result<(Running, 
             };
             let inspector =
                 Inspector::new(server.clone()).with_settings(settings.clone()).with_connections(connections.clone());
-            let inspector = inspector.with_activity(activity_log(launch, &config)).with_alerts(notification::show);
+            let inspector = inspector
+                .with_activity(activity_log(launch, &config))
+                .with_saved_jobs(launch.saved_jobs.for_broker(&config.data))
+                .with_alerts(notification::show);
             let web_inspector = inspector.clone().with_connections(connections.without_keychain());
             let http = serve_http(launch, &handle, web_inspector, &settings);
             let maintenance = onceover_maintenance::Server::start(handle.clone());
@@ -268,8 +271,10 @@ fn failed_to_start(
     tracing::error!("{message}");
     let data_file = config.data.file().display().to_string();
     let closed = StartupFailure { message, addr: config.addr(), data_file, at: now_ms() };
-    let inspector =
-        Inspector::closed(closed).with_connections(connections.clone()).with_activity(activity_log(launch, config));
+    let inspector = Inspector::closed(closed)
+        .with_connections(connections.clone())
+        .with_activity(activity_log(launch, config))
+        .with_saved_jobs(launch.saved_jobs.for_broker(&config.data));
     (Running::default(), BrokerView { inspector, changes: None })
 }
 

@@ -19,6 +19,7 @@ fn launch(config: BrokerConfig) -> Launch {
         address: None,
         json: false,
         activity: onceover_activity::Location::Off,
+        saved_jobs: onceover_activity::saved::SavedJobs::default(),
     }
 }
 

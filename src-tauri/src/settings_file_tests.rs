@@ -11,6 +11,7 @@ fn launch(pinned: Vec<&'static str>) -> Launch {
         address: None,
         json: false,
         activity: onceover_activity::Location::Off,
+        saved_jobs: onceover_activity::saved::SavedJobs::default(),
     }
 }
 

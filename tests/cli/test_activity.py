@@ -92,7 +92,7 @@ def test_front_ends(local, tmp_path):
     same(brief(entries(env)), expected)
     same(brief(local.rpc({"type": "activity"})["rows"][::-1]), expected)
     contains(run(env, "activity", "--limit", "1").stdout, "web UI", "partly done", "Promoted 1 job")
-    assert SECRET not in Path(*env.values()).read_text()
+    assert SECRET not in Path(env["ONCEOVER_ACTIVITY_LOG"]).read_text()
 
 
 def test_servers(local, remote):

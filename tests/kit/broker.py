@@ -65,6 +65,7 @@ class Broker:
         self.args, self.env, self.setup = list(args), dict(env or {}), setup
         # A command's entries appear in this broker's web UI if the command gets `activity_env`.
         self.activity_env = {"ONCEOVER_ACTIVITY_LOG": os.path.join(tempfile.mkdtemp(dir=ACTIVITY_FOLDER), "activity.jsonl")}
+        self.activity_env["ONCEOVER_SAVED_JOBS"] = os.path.join(os.path.dirname(self.activity_env["ONCEOVER_ACTIVITY_LOG"]), "saved-jobs.db")
         self.process, self.url, self.token, self.output = None, None, None, []
 
     def __enter__(self):

@@ -37,6 +37,7 @@ UNJUDGED = {
     "tests/status judges it on random programs": ["replayAdds"],
     "changes only the sample application's queues": ["startDemo", "removeDemo"],
     "tests/status checks what it sends": ["replayAdds"],
+    "erases only saved copies": ["jobs"],
     "has no preview of its own": ["startRun"],
     "tests/conformance/test_rule_plans.py checks its preview": ["useRule", "rule"],
     "concerns a whole database; see tests/maintenance and tests/attach/test_move_plan.py": ["changeSetting", "move"],

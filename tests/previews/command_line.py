@@ -49,7 +49,7 @@ class FrontEnd:
 class CommandLine(FrontEnd):
     def _run(self, *args):
         """Confirms the command, keeps what it printed before it asked, and returns its rows."""
-        env = {"AUTH_TOKENS": TOKEN, "REDISCLI_AUTH": TOKEN, "ONCEOVER_ACTIVITY_LOG": "off"}
+        env = {**self.host.activity_env, "AUTH_TOKENS": TOKEN, "REDISCLI_AUTH": TOKEN, "ONCEOVER_ACTIVITY_LOG": "off"}
         done = subprocess.run([program(), *args], input="y\n", env=env, capture_output=True, text=True, timeout=PATIENCE_S)
         assert done.returncode in (0, 1, 3), f"{args} exited with {done.returncode}: {done.stderr}"
         preview, prompt, result = done.stderr.partition("[y/N]")

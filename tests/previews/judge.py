@@ -9,6 +9,7 @@ from collections import defaultdict
 from dataclasses import replace
 
 from previews.libraries import let_key_expire
+from previews.saved import SavedCopies
 from previews.scenario import QUEUES
 from previews.targets import RELEASES, REMOVALS, REPEATS, SENDS, choose
 from previews.world import NEXT, SENT, UNFINISHED, World
@@ -49,11 +50,14 @@ class Trial:
         if not self.action:
             return
         self.stored_before = stored(world)
-        front_end(world, self.action).apply()
+        operator = front_end(world, self.action)
+        copies = SavedCopies(operator.host)
+        operator.apply()
         if SENT in world.adds:
             let_key_expire(world.adds[SENT])
         self.stored_after = stored(world)
         self.after = world.states()
+        self.wrong_copies = copies.faults(world, self.stored_before["payloads"], self.after)
         if not self.action.is_applied:
             return
         self.changed = {label for label in self.action.targets if self._is_changed(label)}
@@ -89,6 +93,8 @@ class Trial:
         """Returns a sentence for each thing that the preview got wrong."""
         if not self.action:
             return []
+        if self.wrong_copies:
+            return self.wrong_copies
         if not self.action.is_applied:
             return list(self._wrong_refusal())
         return [*self._wrong_targets(), *self._wrong_data(), *self._unnamed_differences(), *self._unnamed_repeats(), *self._broken_promises()]

@@ -1,5 +1,6 @@
 //! Adds jobs and replays adds.
 
+use crate::saved::text::forecast;
 use crate::why::recent_adds;
 use crate::{ActionError, queue_name};
 use onceover_backend::status::{NewerWork, StatusList, StatusReport};
@@ -132,7 +133,12 @@ impl Warnings {
     /// Searches the queue for a twin. For a new add, only the start of a long queue is searched.
     pub async fn read(backend: &Guarded, plan: &AddJob, is_replay: bool) -> Result<Warnings, Error> {
         let Prediction { add, decision, losses, .. } = &plan.prediction;
-        let losses = losses.iter().map(|loss| visible_sentence(&loss.to_string())).collect();
+        let mut losses: Vec<String> = losses.iter().map(|loss| visible_sentence(&loss.to_string())).collect();
+        if let Some(last) = losses.last_mut()
+            && let Some(copies) = forecast(backend, plan).await
+        {
+            *last += &format!(" {}", copies.text);
+        }
         let status = original_status(backend, plan).await?;
         let deletes_work = plan.prediction.deletes_unfinished_work();
         let newer = status.newer.clone().or_else(|| newer_owner(plan));

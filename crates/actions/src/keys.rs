@@ -149,6 +149,12 @@ pub fn plan_release(backend: &Guarded, keys: &[Key], deferred: DeferredAdd) -> R
     ReleasePlan(groups.map(|(keys, drop_deferred)| backend.plan(ReleaseKeys { keys, drop_deferred })).collect())
 }
 
+impl onceover_backend::Deletions for ReleasePlan {
+    fn deletions(&self) -> Box<dyn Iterator<Item = onceover_backend::Job> + Send + '_> {
+        Box::new(self.0.iter().flat_map(|plan| plan.deletions()))
+    }
+}
+
 /// Releases each key that has not changed since it was read.
 pub async fn release(backend: &Guarded, plan: ReleasePlan) -> Report<Key> {
     let mut report = Report::empty();

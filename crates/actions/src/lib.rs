@@ -13,6 +13,7 @@ pub mod queues;
 pub mod recovery;
 mod redis_name;
 mod report;
+pub mod saved;
 pub mod ui;
 pub mod why;
 

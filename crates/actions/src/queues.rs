@@ -66,7 +66,7 @@ pub fn clean_preview(plan: &CleanJobs, age_ms: u64) -> String {
     let more = if plan.has_more { " These are the oldest ones. The next step lists more." } else { "" };
     let has_keys = plan.targets.iter().any(|target| target.job.key.is_some());
     let keys = if has_keys { " Keys that they still hold may be released." } else { "" };
-    format!("{selected} will be removed permanently.{keys}{}{more}", kept.unwrap_or_default())
+    format!("{selected} will be removed.{keys}{}{more}", kept.unwrap_or_default())
 }
 
 /// Summarizes a cleanup, including the error that stopped it.

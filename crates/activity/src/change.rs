@@ -132,6 +132,18 @@ impl Change {
         change.with_target(seq).in_queue(queue).confidential()
     }
 
+    pub fn bring_back(queue: Option<&str>) -> Change {
+        Change::many(Verb::new("replay", "Bring back", "Brought back"), "removed job").in_queue(queue).confidential()
+    }
+
+    pub fn replay_locally(job: &str) -> Change {
+        Change::named(Verb::new("replay", "Replay", "Replayed"), "another server's job", job).confidential()
+    }
+
+    pub fn erase_saved(queue: Option<&str>) -> Change {
+        Change::new(Verb::new("erase-saved", "Erase", "Erased"), "saved jobs").in_queue(queue)
+    }
+
     pub fn set_paused(queue: &str, is_paused: bool) -> Change {
         Change::of_queue(if is_paused { Verb::PAUSE } else { Verb::RESUME }, "queue", queue)
     }

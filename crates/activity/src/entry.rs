@@ -25,6 +25,12 @@ pub struct Entry {
     pub target: Option<String>,
     /// Why the change was not made, or not completely.
     pub detail: Option<String>,
+    /// The ID under which the removed jobs were saved.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<String>,
+    /// The first released keys.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub released: Vec<crate::saved::ReleasedKey>,
 }
 
 /// The server that a change was sent to.

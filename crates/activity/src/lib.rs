@@ -22,6 +22,7 @@ mod lines;
 mod location;
 mod log;
 mod recording;
+pub mod saved;
 
 pub use change::{Change, Verb, quoted};
 pub use entry::{Entry, Server};

@@ -20,8 +20,7 @@ impl Location {
     pub fn from_env(env: &dyn Fn(&str) -> Option<String>) -> Location {
         match env(VARIABLE).as_deref().map(str::trim) {
             None | Some("") => Location::UserFolder(default_data_folder(env)),
-            // None of these is meant as a file name.
-            Some(word) if ["off", "false", "no", "0", "/dev/null"].contains(&&*word.to_lowercase()) => Location::Off,
+            Some(word) if is_off(word) => Location::Off,
             Some(text) => {
                 let path = parse_path(VARIABLE, text, &env).unwrap_or_else(|_| text.into());
                 Location::File(if path.is_dir() { path.join(FILE_NAME) } else { path })
@@ -40,4 +39,9 @@ impl Location {
             }
         }
     }
+}
+
+/// Recognizes the values of a variable that are not meant as a file name.
+pub(crate) fn is_off(value: &str) -> bool {
+    ["off", "false", "no", "0", "/dev/null"].contains(&&*value.to_lowercase())
 }

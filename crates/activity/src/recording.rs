@@ -1,7 +1,9 @@
 //! Records one change, from its start to its outcome.
 
 use crate::change::{quoted, shortened};
+use crate::saved::Archive;
 use crate::{ActivityLog, Change, Ending, Entry, Outcome, Server};
+use onceover_backend::saved::CopyStore;
 use std::sync::{Arc, OnceLock};
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -21,11 +23,26 @@ pub struct Recording {
     started_at: OnceLock<i64>,
     /// Assigned by the first write.
     seq: Arc<OnceLock<u64>>,
+    archive: Option<Arc<Archive>>,
 }
 
 impl Recording {
     pub(crate) fn new(log: ActivityLog, server: Server, change: Change) -> Recording {
-        Recording { log, server, change, queue: OnceLock::new(), started_at: OnceLock::new(), seq: Arc::default() }
+        Recording {
+            log,
+            server,
+            change,
+            queue: OnceLock::new(),
+            started_at: OnceLock::new(),
+            seq: Arc::default(),
+            archive: None,
+        }
+    }
+
+    /// Links the entry to the copies that the change saves.
+    #[must_use]
+    pub fn with_archive(self, archive: &Arc<Archive>) -> Recording {
+        Recording { archive: Some(Arc::clone(archive)), ..self }
     }
 
     /// Records the change as unconfirmed. Call it before anything is sent. Further calls have no effect.
@@ -70,7 +87,15 @@ impl Recording {
             _ if may_quote => (outcome == Outcome::Failed).then(|| REJECTED.to_owned()),
             _ => detail.as_deref().map(limit),
         };
+        let receipt = self.archive.as_deref().map(Archive::receipt).unwrap_or_default();
+        // A process that is killed cannot add the link later.
+        let may_save = outcome == Outcome::Unconfirmed
+            && matches!(change.verb.action, "remove" | "clean" | "drain" | "obliterate");
+        let archive =
+            self.archive.as_ref().filter(|archive| receipt.saved > 0 || (may_save && archive.retention().is_some()));
         let entry = Entry {
+            change: archive.map(|archive| archive.change.clone()),
+            released: receipt.released,
             seq: 0,
             at: *self.started_at.get_or_init(now),
             source: self.log.source(),
@@ -86,7 +111,7 @@ impl Recording {
     }
 }
 
-fn now() -> i64 {
+pub(crate) fn now() -> i64 {
     let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX)
 }

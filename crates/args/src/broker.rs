@@ -33,6 +33,7 @@ Environment variables (flags take precedence):
   WEBHOOK_STRICT           If true, reject webhooks that point to localhost or a private network
   CORS_ALLOW_ORIGIN        Comma-separated origins that can use the HTTP API, or * for all
   ONCEOVER_ACTIVITY_LOG    Path of the activity log, or off
+  ONCEOVER_SAVED_JOBS      Path of the file with copies of removed jobs, or off
   RUST_LOG                 Log level: error, warn, info or debug. Logs go to stderr [default: info]";
 
 pub trait ArgExt {

@@ -7,6 +7,7 @@ use crate::jobs::{BulkArgs, ChangeOptions, JobsArgs, JobsOptions};
 use crate::queue::{AddArgs, CleanArgs, CleanOptions, QueueArgs, QueueOptions, QueuesArgs, QueuesOptions};
 use crate::recover::RecoverArgs;
 pub use crate::recover::RecoverOptions;
+use crate::saved::{LocalReplayOptions, SavedArgs, SavedOptions};
 use crate::server::{ServerArgs, parse_queue};
 use crate::{Env, Result};
 use clap::{Args, Subcommand};
@@ -30,6 +31,7 @@ Environment variables:
   REDIS_SENTINEL_PASSWORD  Sentinel password, if it differs from the Redis password
   AUTH_TOKENS              Broker token, if ADDRESS has none
   SSL_CERT_FILE            CA certificate to trust
+  ONCEOVER_SAVED_JOBS      Path of the file with copies of removed jobs, or off
   HOST                     Same as --host
   TCP_PORT                 Same as --port";
 
@@ -50,6 +52,7 @@ pub struct Request {
     pub address_hint: Option<&'static str>,
     /// Whether ADDRESS was omitted, so that the command goes to the local broker.
     pub is_default_address: bool,
+    pub no_save: bool,
     pub operation: Operation,
 }
 
@@ -76,6 +79,9 @@ pub enum Operation {
     Change(ChangeOptions),
     Replay(ReplayOptions),
     Recover(RecoverOptions),
+    BringBack(SavedOptions),
+    EraseSaved(SavedOptions),
+    ReplayLocally(Box<LocalReplayOptions>),
     Queues(QueuesOptions),
     Check(CheckOptions),
     Add(QueueOptions, NewJob),
@@ -212,12 +218,14 @@ pub(crate) enum ClientCommand {
         ],
         None,
     ))]
+    #[command(mut_arg("no_save", |arg| arg.hide(false)))]
     Add(AddArgs),
     /// Release a key so that the next add with that key creates a job
     #[command(override_usage = "onceoverd release [OPTIONS] --queue <QUEUE> [ADDRESS] <KEY>", after_help = footer(
         &["release --queue orders order-42", "release redis://localhost:6379 --queue orders order-42 --owner 90378 --yes"],
         Some("The key was not released because it is missing or has changed"),
     ))]
+    #[command(mut_arg("no_save", |arg| arg.hide(false)))]
     Release {
         #[command(flatten)]
         common: ChangeArgs,
@@ -257,12 +265,16 @@ pub(crate) enum ClientCommand {
         Some("No job matched, or a job was skipped"),
     ))]
     #[command(mut_arg("all", |arg| arg.help("Select all matching jobs in the queue. Requires --state, --find or --filter")))]
+    #[command(mut_arg("no_save", |arg| arg.hide(false)))]
     Remove(RemoveArgs),
-    /// Send an add again with its original payload and options
-    #[command(override_usage = "onceoverd replay [OPTIONS] --queue <QUEUE> [ADDRESS] <ID | --add <NUMBER> | --not-run>", after_help = footer(
-        &["replay --queue emails 90377", "replay --queue emails --add 12", "replay --queue emails --not-run", r#"replay --queue emails 90377 --data '{"to": "ada@example.com"}'"#],
+    /// Send an add again, or bring back removed jobs
+    #[command(override_usage = "onceoverd replay [OPTIONS] --queue <QUEUE> [ADDRESS] <ID | --add <NUMBER> | --not-run | --removed <ID> | --change <ID>>", after_help = footer(
+        &["replay --queue emails 90377", "replay --queue emails --add 12", "replay --queue emails --not-run",
+          "replay redis://localhost:6379 --queue emails --removed 90377", "replay redis://localhost:6379 --queue emails 90377 --local",
+          r#"replay --queue emails 90377 --data '{"to": "ada@example.com"}'"#],
         Some("The job or add was not found, or a replay created no job"),
     ))]
+    #[command(mut_arg("no_save", |arg| arg.hide(false)))]
     Replay {
         #[command(flatten)]
         common: ChangeArgs,
@@ -276,6 +288,8 @@ pub(crate) enum ClientCommand {
         data: Option<String>,
         #[command(flatten)]
         recover: RecoverArgs,
+        #[command(flatten)]
+        saved: SavedArgs,
     },
     /// Pause a queue, so that workers start no new jobs
     #[command(override_usage = "onceoverd pause [OPTIONS] [ADDRESS] <QUEUE>", after_help = footer(
@@ -294,6 +308,7 @@ pub(crate) enum ClientCommand {
         &["clean emails --older-than 7d", "clean redis://localhost:6379 orders --state failed --limit 1000 --yes"],
         Some("Nothing was removed, because every job changed after the preview"),
     ))]
+    #[command(mut_arg("no_save", |arg| arg.hide(false)))]
     Clean(CleanArgs),
     /// Show, set or remove a queue's deduplication rule
     #[command(after_help = format!(
@@ -307,6 +322,7 @@ pub(crate) enum ClientCommand {
     /// Run a Model Context Protocol (MCP) server over stdio, for AI assistants
     #[command(after_help = footer(&["mcp", "mcp redis://localhost:6379 --allow-changes"], None))]
     #[command(mut_arg("json", |arg| arg.hide(true)))]
+    #[command(mut_arg("no_save", |arg| arg.hide(false)))]
     Mcp {
         /// Enable the tools that release keys, replay adds and change jobs
         #[arg(long)]
@@ -404,6 +420,7 @@ pub(crate) fn resolve(command: ClientCommand, env: Env) -> Result<Request> {
         ClientCommand::Clean(mut args) => {
             (Operation::Clean(args.common.options()?, args.options()?), args.common.server)
         }
+        ClientCommand::Replay { common, id, saved, .. } if saved.is_given() => return saved.resolve(common, id, env),
         ClientCommand::Replay { common: ChangeArgs { queue, yes, server }, recover, .. } if recover.not_run => {
             (Operation::Recover(recover.options(queue, yes, server.json)?), server)
         }

@@ -5,6 +5,7 @@ use crate::maintenance::{self, MaintenanceCommand};
 use crate::{Env, Exit, Result, environment, parser};
 use clap::{Command, CommandFactory, Parser, Subcommand};
 use onceover_activity::Location;
+use onceover_activity::saved::SavedJobs;
 use onceover_broker::common::config::{BrokerConfig, data_file};
 use onceover_maintenance::{Maintenance, TargetFlags};
 
@@ -51,6 +52,7 @@ pub struct Launch {
     pub json: bool,
     /// Where the activity log is stored.
     pub activity: Location,
+    pub saved_jobs: SavedJobs,
 }
 
 /// A job queue broker that explains its deduplication decisions
@@ -123,5 +125,14 @@ fn launch(flags: &BrokerFlags, address: Option<String>, env: Env) -> Result<Box<
     let pinned = overrides.into_iter().filter_map(|(name, is_set)| is_set.then_some(name)).collect();
     let http_port = http_port.unwrap_or(default_http_port(&config.data));
     let activity = Location::from_env(env);
-    Ok(Box::new(Launch { config, http_port, http_enabled, pinned, address, json: flags.json, activity }))
+    Ok(Box::new(Launch {
+        config,
+        http_port,
+        http_enabled,
+        pinned,
+        address,
+        json: flags.json,
+        activity,
+        saved_jobs: SavedJobs::from_env(),
+    }))
 }

@@ -3,6 +3,7 @@
 use crate::Result;
 use crate::choice::{parse_expected_state, parse_state};
 use crate::client::{ChangeArgs, Operation};
+use crate::saved::SavedOptions;
 use crate::server::{ServerArgs, parse_queue};
 use clap::Args;
 use onceover_backend::{JobChange, JobState};
@@ -30,6 +31,8 @@ pub struct JobsOptions {
     pub limit: usize,
     /// Whether to list removed jobs instead of existing ones.
     pub removed: bool,
+    /// Lists only the saved jobs that this change removed.
+    pub change: Option<String>,
     pub json: bool,
 }
 
@@ -69,9 +72,18 @@ pub(crate) struct JobsArgs {
     /// Maximum number of jobs to list [default: 100]
     #[arg(long, value_name = "N")]
     limit: Option<String>,
-    /// Show removed jobs instead, from an Onceover broker's add log
+    /// Show removed jobs instead, from their saved copies or a broker's add log
     #[arg(long)]
     removed: bool,
+    /// With --removed, select only the jobs that this change removed
+    #[arg(long, value_name = "ID", requires = "removed", conflicts_with = "id")]
+    change: Option<String>,
+    /// With --removed, erase the saved copies from this computer
+    #[arg(long, requires = "removed", conflicts_with_all = ["state", "find", "filter", "limit"])]
+    erase: bool,
+    /// With --erase, do not prompt for confirmation
+    #[arg(long, requires = "erase")]
+    yes: bool,
     /// Show one job with its payload, runs, errors and logs. Requires --queue
     #[arg(long, requires = "queue")]
     id: Option<String>,
@@ -214,6 +226,16 @@ impl JobsArgs {
     /// Validates the filters only if they apply, which they do not with `--id`.
     pub fn operation(&self) -> Result<Operation> {
         let json = self.server.json;
+        if self.erase {
+            return Ok(Operation::EraseSaved(SavedOptions {
+                queue: self.queue.clone(),
+                id: self.id.clone(),
+                change: self.change.clone(),
+                yes: self.yes,
+                json,
+                ..SavedOptions::default()
+            }));
+        }
         if let (Some(queue), Some(id)) = (&self.queue, &self.id) {
             return Ok(Operation::Job { queue: queue.clone(), id: id.clone(), removed: self.removed, json });
         }
@@ -226,6 +248,7 @@ impl JobsArgs {
             search,
             limit,
             removed: self.removed,
+            change: self.change.clone(),
             json,
         }))
     }

@@ -21,6 +21,7 @@ mod parser;
 pub mod queue;
 mod recover;
 pub mod run;
+pub mod saved;
 mod server;
 mod tls;
 

@@ -64,6 +64,9 @@ pub(crate) struct ServerArgs {
     /// Port of the local broker [default: 6789]
     #[arg(long, display_order = 102)]
     port: Option<String>,
+    /// Do not save copies of deleted jobs on this computer
+    #[arg(long, hide = true, display_order = 99)]
+    no_save: bool,
     #[command(flatten)]
     tls: TlsArgs,
 }
@@ -78,7 +81,13 @@ impl ServerArgs {
     pub fn request(&self, operation: Operation, env: Env) -> Result<Request> {
         let address_hint = self.address.as_deref().is_some_and(could_be_name).then(|| address_hint(&operation));
         let address = self.tls.apply(self.select(address_hint, env)?, env)?;
-        Ok(Request { address, address_hint, is_default_address: self.address.is_none(), operation })
+        Ok(Request {
+            address,
+            no_save: self.no_save,
+            address_hint,
+            is_default_address: self.address.is_none(),
+            operation,
+        })
     }
 
     fn select(&self, hint: Option<&str>, env: Env) -> Result<ServerUrl> {

@@ -16,7 +16,9 @@ mod transport;
 pub use crate::transport::address::{Endpoint, Login, Settings};
 
 use crate::adds::{add_log, bull_adds, job_end, live_adds, past_adds};
-use crate::changes::{add, change, control, flow_removal, flow_replay, purge, release, replay, schedule_template};
+use crate::changes::{
+    add, change, control, copies, flow_removal, flow_replay, purge, release, replay, schedule_template,
+};
 use crate::jobs::{detail, flow_nodes, job_list, links, old_jobs, parents, sorted_jobs};
 use crate::keys::{bull_job_ids, key_changes, key_scan, lookup, twins};
 use crate::layout::flavor;
@@ -30,6 +32,7 @@ use crate::transport::{keyspace, rejection, replica, value};
 use onceover_backend::other_libraries::Libraries;
 use onceover_backend::record::JobEnd;
 use onceover_backend::runs::RunHistory;
+use onceover_backend::saved::{CopyRead, JobCopy};
 use onceover_backend::{
     Add, AddEdits, AddRequest, AddResult, AddTarget, AddsMode, Backend, BoxFuture, Capabilities, Capability,
     CleanBatch, Cleaned, Cleanup, Error, ErrorKind, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail,
@@ -293,6 +296,30 @@ impl Backend for BullMq {
 
 #[async_trait]
 impl Writer for BullMq {
+    fn server_ids(&self) -> Vec<String> {
+        self.servers.pin.known_ids()
+    }
+
+    async fn next_runs(&self, queue: &QueueName, id: &str) -> Result<Vec<Job>, Error> {
+        copies::next_runs(&self.servers, queue, id).await
+    }
+
+    async fn payload_sizes(&self, jobs: &[Job]) -> Result<Vec<Result<u64, Error>>, Error> {
+        copies::payload_sizes(&self.servers, jobs).await
+    }
+
+    async fn read_copies(&self, jobs: &[Job]) -> Result<Vec<CopyRead>, Error> {
+        copies::read(&self.servers, jobs).await
+    }
+
+    async fn read_deferred_add(&self, owner: &Job) -> CopyRead {
+        copies::read_deferred_add(&self.servers, owner).await
+    }
+
+    fn request_of_copy(&self, copy: &JobCopy, _now: i64) -> Result<AddRequest, Error> {
+        Ok(copies::request(copy))
+    }
+
     fn identity(&self) -> Arc<IdentityCheck> {
         Arc::clone(&self.servers.pin.check)
     }

@@ -5,8 +5,9 @@ use crate::bunqueue::live::LiveAdds;
 use crate::onceover::adds::AddPages;
 use crate::onceover::rules::RuleClient;
 use crate::parent_ids::WithParentIds;
-use crate::{Client, DEPENDENCIES_MAX, Push, ServerKind, bunqueue, change, onceover, parse, single_page};
+use crate::{Client, DEPENDENCIES_MAX, Identity, Push, ServerKind, bunqueue, change, onceover, parse, single_page};
 use onceover_backend::runs::RunHistory;
+use onceover_backend::saved::{CopyRead, JobCopy};
 use onceover_backend::{
     Add, AddEdits, AddRequest, AddResult, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
     Error, ErrorKind, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks,
@@ -245,6 +246,26 @@ impl Backend for BrokerBackend {
 
 #[async_trait]
 impl Writer for BrokerBackend {
+    fn server_ids(&self) -> Vec<String> {
+        match self.client.server_identity() {
+            Identity::Reported(id) => vec![id.clone()],
+            Identity::StartedAt(range) => vec![format!("{}..{}", range.start(), range.end())],
+            Identity::Unknown => Vec::new(),
+        }
+    }
+
+    async fn read_copies(&self, jobs: &[Job]) -> Result<Vec<CopyRead>, Error> {
+        self.client_for_change(jobs.len()).read_copies(jobs).await
+    }
+
+    async fn read_deferred_add(&self, owner: &Job) -> CopyRead {
+        self.client.read_deferred_add(owner).await
+    }
+
+    fn request_of_copy(&self, copy: &JobCopy, now: i64) -> Result<AddRequest, Error> {
+        Ok(Push::request_of_copy(copy, now))
+    }
+
     fn identity(&self) -> Arc<IdentityCheck> {
         self.client.identity()
     }

@@ -146,5 +146,11 @@ fn summarize(batch: CleanBatch<'_>, removable: &Removable<'_>, ids: &[String]) -
         ));
     }
     let skipped = (batch.jobs.len() as u64).saturating_sub(removed + removable.kept);
-    Cleaned { removed, kept: removable.kept, skipped, error: problem.map(|text| Error::new(ErrorKind::Other, text)) }
+    Cleaned {
+        removed,
+        kept: removable.kept,
+        outcomes: Vec::new(),
+        skipped,
+        error: problem.map(|text| Error::new(ErrorKind::Other, text)),
+    }
 }

@@ -12,6 +12,7 @@ mod cache;
 mod change;
 mod clean;
 mod connection;
+mod copies;
 mod dependencies;
 mod edit;
 mod flow_nodes;

@@ -59,7 +59,12 @@ impl Pages<Job> for OldJobs {
         for job in self.scan.next(&self.client).await? {
             self.scanned += 1;
             if self.cleanup.selects(&job) {
-                self.oldest.push(Job { name: String::new(), error: None, data: Content::not_loaded(None), ..job });
+                self.oldest.push(Job {
+                    name: String::new(),
+                    error: None,
+                    data: Content::not_loaded(job.data.bytes()),
+                    ..job
+                });
             }
         }
         if self.scan.is_at_end || self.oldest.len() > KEPT_ROWS + KEPT_ROWS / 4 {

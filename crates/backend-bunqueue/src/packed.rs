@@ -22,7 +22,11 @@ pub struct PackedRecord {
 impl Connection {
     /// Downloads a job record, if it exists.
     pub(crate) async fn packed_record(&self, id: &str) -> Result<Option<PackedRecord>, Error> {
-        let as_json = !self.accepts_packed().await?;
+        self.read_record(id, !self.accepts_packed().await?).await
+    }
+
+    /// `as_json` must be set unless the server [accepts MessagePack](Connection::accepts_packed).
+    pub(crate) async fn read_record(&self, id: &str, as_json: bool) -> Result<Option<PackedRecord>, Error> {
         let bytes = pack(&json!({ "cmd": "GetJob", "id": id }));
         let (response, body) = self.query_command(Command::Packed { name: "GetJob", bytes: &bytes, as_json }).await?;
         let record = match response {
@@ -49,7 +53,7 @@ impl Connection {
         self.execute_command(Command::Packed { name, bytes, as_json }).await
     }
 
-    async fn accepts_packed(&self) -> Result<bool, Error> {
+    pub(crate) async fn accepts_packed(&self) -> Result<bool, Error> {
         let bytes = pack(&json!({ "cmd": "Ping" }));
         Ok(self.query_command(Command::Packed { name: "Ping", bytes: &bytes, as_json: false }).await?.0.is_ok())
     }

@@ -51,6 +51,10 @@ impl Client {
 
 fn fields_of_record(record: &Value, server: ServerKind) -> Result<Value, Error> {
     let delay = original_delay(record).ok_or_else(|| Refusal::Unsupported(UNKNOWN_DELAY.to_owned()))?;
+    Ok(fields_with_delay(record, server, delay))
+}
+
+pub(crate) fn fields_with_delay(record: &Value, server: ServerKind, delay: u64) -> Value {
     let mut fields = json!({ "cmd": "PUSH", "jobId": record["customId"], "delay": delay });
     for name in OPTIONS {
         fields[name] = record[name].clone();
@@ -66,7 +70,7 @@ fn fields_of_record(record: &Value, server: ServerKind) -> Result<Value, Error> 
         let [ttl, extend, replace] = ["Ttl", "Extend", "Replace"].map(|name| &record[format!("deduplication{name}")]);
         fields["dedup"] = json!({ "ttl": ttl, "extend": extend, "replace": replace });
     }
-    Ok(fields)
+    fields
 }
 
 /// Returns the links that decide whether a job can be replayed.

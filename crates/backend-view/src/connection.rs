@@ -126,6 +126,13 @@ impl Connection {
         }
     }
 
+    /// Makes the next views read the server again.
+    pub fn record_own_change(&self) {
+        self.cache().activity.record_own_change();
+        self.cache().log.rechecked_at.clear();
+        self.refresh_alerts();
+    }
+
     /// Handles a request that targets this connection. `plan` is the ID that its preview returned.
     pub fn handle<'a>(&'a self, request: Request, plan: Option<&'a str>) -> BoxFuture<'a, Result<Reply, ApiError>> {
         Box::pin(async move {
@@ -137,15 +144,17 @@ impl Connection {
                 }
                 Request::QueueAction(action) => {
                     let result = self.change_queues(action, plan).await;
-                    self.cache().activity.record_own_change();
-                    self.cache().log.rechecked_at.clear();
-                    self.refresh_alerts();
+                    self.record_own_change();
                     result?
                 }
                 Request::Connection(ConnectionRequest::Poll) => return Ok(Reply::Poll(self.poll().await)),
                 Request::Connection(ConnectionRequest::Capture { for_ms }) => self.set_capture(for_ms)?,
                 Request::Connection(ConnectionRequest::AllowChanges { allowed, for_ms }) => self.allow(allowed, for_ms),
-                Request::BrokerQuery(_) | Request::BrokerAction(_) | Request::App(_) | Request::Activity(_) => {
+                Request::BrokerQuery(_)
+                | Request::BrokerAction(_)
+                | Request::App(_)
+                | Request::Activity(_)
+                | Request::Saved(_) => {
                     let message = format!("This action is not supported on {}.", self.backend.title());
                     return Err(ApiError::new(ApiErrorCode::Refused, message));
                 }

@@ -347,6 +347,12 @@ impl Connections {
         }
     }
 
+    /// Returns `false` if a saved connection to this server has turned copies off.
+    pub fn saves_jobs(&self, address: &str) -> bool {
+        let (Ok(url), Ok(records)) = (ServerUrl::parse(address), self.store().list()) else { return true };
+        records.iter().all(|record| record.saves_jobs || !record.url().is_same_server(&url))
+    }
+
     fn saved(&self, address: &str) -> Result<Option<Record>, ApiError> {
         Ok(self.store().list()?.into_iter().find(|record| record.address() == address))
     }

@@ -285,6 +285,7 @@ impl Cache {
         let notes = progress.into_iter().chain(missing);
         JobsPage {
             removed: None,
+            saved_change: None,
             revision: self.revision,
             now: self.now(),
             next: (!is_complete || end < search.rows.len()).then(|| end.to_string()),

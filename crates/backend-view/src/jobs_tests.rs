@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::testing::{Fake, NOW, queue};
+use onceover_activity::saved::{Archive, SavedJobs};
 use onceover_backend::{Content, JobDetail};
 use onceover_views::api::request::{ConnectionRequest, JobSelection, QueueAction, QueueQuery, Request};
 use onceover_views::api::view::{Action, ActionResult, JobState as State, Reply};
@@ -73,7 +74,8 @@ async fn listed(connection: &Connection, text: &str) -> JobsPage {
 }
 
 async fn done(connection: &Connection, request: Request) -> ActionResult {
-    match connection.handle(request, None).await {
+    let archive = Archive::new(&SavedJobs::default().turned_off(true));
+    match onceover_backend::saved::with_store(archive, connection.handle(request, None)).await {
         Ok(Reply::Action(result)) => *result,
         other => panic!("no result: {other:?}"),
     }

@@ -105,7 +105,7 @@ impl Guarded {
             if let Some(change) = self.counted_error(self.change_since(&plan).await)? {
                 return Ok(Err(change));
             }
-            self.write_one(Capability::Add, self.backend.add(&plan.request)).await.map(Ok)
+            self.write_one(Capability::Add, self.send_add(&plan)).await.map(Ok)
         })
     }
 

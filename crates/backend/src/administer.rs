@@ -78,7 +78,7 @@ impl Guarded {
     /// Returns [`Outcome::Stale`] if the schedule does not exist.
     pub async fn delete_schedule(&self, plan: Plan<DeleteSchedule>) -> Result<Outcome> {
         let DeleteSchedule { queue, id } = self.open(plan, Capability::Administer).await?;
-        self.write_one(Capability::Administer, self.backend.delete_schedule(&queue, &id)).await
+        self.write_one(Capability::Administer, self.delete_schedule_and_job(&queue, &id)).await
     }
 
     pub async fn plan_purge(&self, queue: QueueName, purge: Purge) -> Result<Plan<PurgeQueue>> {
@@ -90,19 +90,19 @@ impl Guarded {
 
     /// Fails only if nothing was changed. A later error is in [`Cleaned::error`].
     pub async fn purge(&self, plan: Plan<PurgeQueue>) -> Result<Purged> {
-        let (capability, backend) = (Capability::Administer, &self.backend);
+        let capability = Capability::Administer;
         let PurgeQueue { queue, purge, jobs, schedules, kept } = self.open(plan, capability).await?;
-        let outcomes = self.write(capability, &jobs, |batch| backend.purge_jobs(&queue, purge, batch)).await?;
+        let outcomes = self.write(capability, &jobs, |batch| self.purge_batch(&queue, purge, batch)).await?;
         let (mut jobs, mut deleted) = (Cleaned { kept, ..Cleaned::of_outcomes(&outcomes) }, 0);
         if matches!(purge, Purge::Clean(_) | Purge::Drain) || jobs.error.is_some() {
             return Ok(Purged { jobs, schedules: 0, is_queue_deleted: false });
         }
         let rest = async {
             for id in &schedules {
-                let outcome = self.write_one(capability, backend.delete_schedule(&queue, id)).await?;
+                let outcome = self.write_one(capability, self.delete_schedule_and_job(&queue, id)).await?;
                 deleted += u64::from(outcome == Outcome::Applied);
             }
-            self.write_one(capability, backend.delete_queue(&queue, purge)).await
+            self.write_one(capability, self.delete_empty_queue(&queue, purge)).await
         };
         let result = rest.await;
         let is_queue_deleted = result == Ok(Outcome::Applied);

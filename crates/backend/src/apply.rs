@@ -1,11 +1,13 @@
 //! Applies plans.
 
 use crate::budget::BATCH_SIZE;
+use crate::saved::ListOrder;
 use crate::tally::Counted;
 use crate::twins::Twins;
 use crate::{
     Backend, Capability, ChangeJobs, CleanBatch, CleanJobs, Cleaned, Consequence, EditJob, Error, ErrorKind, Guarded,
-    Instant, Job, JobAction, JobLinks, KeyKind, Outcome, Plan, ReleaseKeys, RestoreKeys, Result, SetPaused, Target,
+    Instant, Job, JobAction, JobLinks, KeyKind, Outcome, Plan, ReleaseKeys, RestoreKeys, Result, Selection, SetPaused,
+    Target,
 };
 use std::time::Duration;
 
@@ -22,7 +24,7 @@ impl Guarded {
             return Err(Error::new(ErrorKind::InvalidInput, message));
         }
         let ReleaseKeys { keys, drop_deferred } = self.open(plan, Capability::Release).await?;
-        self.write(Capability::Release, &keys, |batch| self.backend.release(batch, drop_deferred)).await
+        self.write(Capability::Release, &keys, |batch| self.release_batch(batch, drop_deferred)).await
     }
 
     /// Restores each key that is still free.
@@ -47,10 +49,11 @@ impl Guarded {
     /// Changes each target that is still as it was read, and calls `on_outcome` for it. Stops after a batch with an unknown or failed
     /// outcome, or with an error before a batch. The remaining targets get no outcome.
     pub async fn change_jobs(&self, plan: Plan<ChangeJobs>, mut on_outcome: impl FnMut(Job, Outcome)) -> Result<()> {
-        let ChangeJobs { change, targets, .. } = self.open(plan, Capability::ChangeJobs).await?;
+        let ChangeJobs { change, targets, selection, .. } = self.open(plan, Capability::ChangeJobs).await?;
         let action = JobAction::Change(change);
         let jobs = targets.iter().map(|target| &target.job).collect();
         let twins = self.counted_error(self.twins(action, jobs).await)?;
+        let order = if selection == Selection::Matching { ListOrder::NextFirst } else { ListOrder::Unknown };
         let mut size = FIRST_JOB_BATCH;
         for mut level in targets.chunk_by(|a, b| a.level == b.level) {
             while !level.is_empty() {
@@ -58,7 +61,7 @@ impl Guarded {
                 level = &level[batch.len()..];
                 let targets = self.unchanged(action, &twins, batch, &mut on_outcome).await?;
                 let outcomes = self
-                    .write(Capability::ChangeJobs, &targets, |batch| self.backend.change_targets(batch, change))
+                    .write(Capability::ChangeJobs, &targets, |batch| self.change_batch(batch, change, order))
                     .await?;
                 let has_failed = outcomes.iter().any(|outcome| outcome.error().is_some());
                 targets.into_iter().zip(outcomes).for_each(|(target, outcome)| on_outcome(target.job, outcome));
@@ -86,7 +89,7 @@ impl Guarded {
                 let jobs: Vec<Job> = unchanged.into_iter().map(|target| target.job).collect();
                 let is_last = (index + 1) * BATCH_SIZE >= targets.len();
                 let batch = CleanBatch { queue, plan: &plan, jobs: &jobs, removed_before: total.removed, is_last };
-                let cleaned = self.write_one(capability, self.backend.clean(batch)).await?;
+                let cleaned = self.write_one(capability, self.clean_batch(batch)).await?;
                 (total.removed, total.skipped) = (total.removed + cleaned.removed, total.skipped + cleaned.skipped);
                 total.kept += cleaned.kept;
                 cleaned.error.map_or(Ok(()), Err)?;

@@ -154,6 +154,8 @@ pub struct Cleaned {
     pub skipped: u64,
     /// The error that stopped the cleanup. If it is [`ErrorKind::Unconfirmed`], more jobs may have been removed.
     pub error: Option<Error>,
+    /// The outcome of each job of one batch. Empty if the server only counts them, which it may do only for completed jobs.
+    pub outcomes: Vec<Outcome>,
 }
 
 impl Cleaned {
@@ -161,6 +163,12 @@ impl Cleaned {
     pub fn of_outcomes(outcomes: &[Outcome]) -> Cleaned {
         let removed = outcomes.iter().filter(|outcome| **outcome == Outcome::Applied).count() as u64;
         let skipped = outcomes.iter().filter(|outcome| matches!(outcome, Outcome::Stale | Outcome::Refused(_))).count();
-        Cleaned { removed, kept: 0, skipped: skipped as u64, error: outcomes.iter().find_map(Outcome::error) }
+        Cleaned {
+            removed,
+            kept: 0,
+            outcomes: outcomes.to_vec(),
+            skipped: skipped as u64,
+            error: outcomes.iter().find_map(Outcome::error),
+        }
     }
 }

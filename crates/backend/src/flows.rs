@@ -97,7 +97,7 @@ impl Guarded {
         if !self.check_flow_removal(&jobs).await?.iter().all(|id| with_deferred_add.contains(id)) {
             return Ok(Outcome::Stale);
         }
-        self.write_one(Capability::RemoveFlow, self.backend.remove_flow(&jobs)).await
+        self.write_one(Capability::RemoveFlow, self.delete_flow(&jobs, &with_deferred_add)).await
     }
 
     /// Returns the IDs of the jobs that have a deferred add.

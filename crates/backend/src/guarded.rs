@@ -35,6 +35,7 @@ pub enum WriteAccess {
 /// - A call that needs a missing [`Capability`] fails without reaching the backend.
 /// - Every remote call ends within [`CALL_TIMEOUT`]. A change that times out is reported as [`Outcome::Unknown`](crate::Outcome::Unknown).
 /// - Changes reach the backend in batches of at most [`BATCH_SIZE`](crate::budget::BATCH_SIZE), each with its own timeout.
+/// - Unfinished and failed jobs are [saved](crate::saved) before they are deleted.
 /// - List rows hold no oversized values. [`Backend::load_job`] fetches those of a job.
 pub struct Guarded {
     pub(crate) backend: Arc<dyn Writer>,
@@ -44,6 +45,8 @@ pub struct Guarded {
     access: Mutex<WriteAccess>,
     pub(crate) time_limit: Duration,
     is_in_process: bool,
+    /// Set for a Redis database of the local server.
+    pub(crate) local_system: Option<crate::QueueSystem>,
     pub(crate) last_twin: Mutex<Option<crate::twins::CachedTwin>>,
     pub(crate) counter: Option<Arc<ChangeCounter>>,
 }
@@ -59,6 +62,7 @@ impl Guarded {
             access: Mutex::new(WriteAccess::Denied),
             time_limit: CALL_TIMEOUT,
             is_in_process: false,
+            local_system: None,
             counter: None,
             last_twin: Mutex::default(),
         }
@@ -76,6 +80,7 @@ impl Guarded {
             number: self.number,
             identity: Arc::clone(&self.identity),
             is_in_process: self.is_in_process,
+            local_system: self.local_system,
             ..Guarded::new(Arc::clone(&self.backend))
         }
     }

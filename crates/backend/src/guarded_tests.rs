@@ -114,7 +114,8 @@ fn open(fault: Fault) -> (Guarded, Arc<Careless>) {
 }
 
 async fn plan_removal(guarded: &Guarded, jobs: usize) -> Plan<crate::ChangeJobs> {
-    guarded.plan_jobs(vec![job("", ""); jobs], JobChange::Remove, Selection::Named, |_| None).await.unwrap()
+    let completed = Job { state: crate::JobState::Completed, ..job("", "") };
+    guarded.plan_jobs(vec![completed; jobs], JobChange::Remove, Selection::Named, |_| None).await.unwrap()
 }
 
 async fn apply(guarded: &Guarded, plan: Plan<crate::ChangeJobs>) -> Result<Vec<Outcome>> {
@@ -197,4 +198,13 @@ async fn oversized_values_in_rows_become_previews() {
     let rows = open(Fault::None).0.jobs(JobsQuery::default()).next().await.unwrap().unwrap().rows;
     assert!(rows[0].data.is_loaded());
     assert_eq!(rows[1].data, large_job().truncated(PREVIEW_BYTES).data);
+}
+
+#[tokio::test(start_paused = true)]
+async fn work_is_not_deleted_without_a_store_for_copies() {
+    let (guarded, backend) = open(Fault::None);
+    let failed = Job { state: crate::JobState::Failed, ..job("", "") };
+    let plan = guarded.plan_jobs(vec![failed], JobChange::Remove, Selection::Named, |_| None).await.unwrap();
+    assert!(apply(&guarded, plan).await.is_err());
+    assert!(backend.batches.lock().is_empty());
 }

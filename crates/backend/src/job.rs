@@ -121,6 +121,8 @@ pub struct RowLinks {
     pub origin: Option<JobOrigin>,
     /// A backend may leave this out unless [`JobsQuery::with_options`] is set.
     pub options: Option<ListedOptions>,
+    /// Set only for the saved copy of a removed job.
+    pub saved: Option<Box<crate::saved::CopyFacts>>,
 }
 
 /// A summary of a job's options, for comparing jobs.

@@ -4,6 +4,7 @@
 use crate::other_libraries::Libraries;
 use crate::record::JobEnd;
 use crate::runs::RunHistory;
+use crate::saved::{CopyRead, JobCopy};
 use crate::{
     Add, AddEdits, AddRequest, AddResult, AddTarget, AddsMode, Backend, Capabilities, CleanBatch, Cleaned, Cleanup,
     Guarded, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks, JobSearch,
@@ -61,6 +62,7 @@ named! {
     OriginalAdd: request,
     crate::Blocker: queue,
     Job: queue,
+    JobCopy: job,
     JobDetail: job,
     Key: queue owner,
     crate::Owner: blocked_by,
@@ -265,6 +267,23 @@ impl Backend for Labeled {
 
 #[async_trait]
 impl Writer for Labeled {
+    async fn payload_sizes(&self, jobs: &[Job]) -> Result<Vec<Result<u64>>> {
+        self.inner.payload_sizes(&unlabeled(jobs)).await
+    }
+
+    async fn read_copies(&self, jobs: &[Job]) -> Result<Vec<CopyRead>> {
+        let copies = self.inner.read_copies(&unlabeled(jobs)).await?;
+        Ok(copies.into_iter().map(|read| read.map(|copy| copy.labeled(self.system))).collect())
+    }
+
+    async fn read_deferred_add(&self, owner: &Job) -> CopyRead {
+        Ok(self.inner.read_deferred_add(&owner.unlabeled()).await?.labeled(self.system))
+    }
+
+    fn request_of_copy(&self, copy: &JobCopy, now: i64) -> Result<AddRequest> {
+        self.inner.request_of_copy(copy, now)
+    }
+
     fn identity(&self) -> Arc<IdentityCheck> {
         self.inner.identity()
     }

@@ -62,6 +62,7 @@ pub struct ChangeJobs {
     pub change: JobChange,
     pub targets: Vec<Target<Job>>,
     pub skipped: Vec<(Job, Refusal)>,
+    pub(crate) selection: Selection,
 }
 
 /// Removes old jobs, oldest first. Only [`Guarded::plan_clean`] creates one.
@@ -137,8 +138,7 @@ impl Guarded {
         change.sort_to_run(&mut open);
         // A selection by state retries only the first of several jobs with one key, which should be the newest.
         let prefers_newest = change == JobChange::Retry && selection == Selection::Matching;
-        // Each requeued job goes to the front of its queue.
-        if prefers_newest || change == JobChange::Requeue {
+        if prefers_newest {
             open.reverse();
         }
         let mut selected = self.select(action, selection, open).await?;
@@ -148,7 +148,7 @@ impl Guarded {
         let jobs = selected.targets.iter().map(|target| &target.job).collect();
         self.check_job_change(change, jobs).await?;
         skipped.extend(selected.skipped);
-        Ok(self.plan(ChangeJobs { change, targets: selected.targets, skipped }))
+        Ok(self.plan(ChangeJobs { change, selection, targets: selected.targets, skipped }))
     }
 
     /// Plans the removal of a queue's oldest jobs, at most [`Cleanup::PLAN_JOBS_MAX`]. Once the plan has a job, reading stops at the

@@ -31,6 +31,8 @@ pub struct AddRequest {
     pub job_added_at: Option<i64>,
     /// Makes the broker refuse the replay if it has just accepted another exclusive one of the same add.
     pub is_exclusive: bool,
+    /// On Redis, when the job becomes ready, whatever `delay` its options have.
+    pub due_at: Option<i64>,
 }
 
 impl AddRequest {

@@ -1,5 +1,6 @@
 //! The changes that a backend can make.
 
+use crate::saved::{CopyRead, JobCopy};
 use crate::{
     AddEdits, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Intent, Job, JobChange,
     Key, ListedJob, LogSelection, OriginalAdd, Outcome, PreparedAdd, Purge, QueueName, Result, SetKeyTtl, Target,
@@ -15,6 +16,36 @@ use std::sync::Arc;
 pub trait Writer: Backend {
     /// Returns the record of this backend's reconnects.
     fn identity(&self) -> Arc<IdentityCheck>;
+
+    /// See [`Guarded::server_ids`](crate::Guarded::server_ids).
+    fn server_ids(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Returns the size of each job's payload, or why the server cannot send it now. Changes nothing.
+    async fn payload_sizes(&self, jobs: &[Job]) -> Result<Vec<Result<u64>>> {
+        Ok(jobs.iter().map(|job| Ok(job.data.bytes().unwrap_or(0))).collect())
+    }
+
+    /// Reads the jobs that now have these IDs. May stop early to limit memory, but not before the first. Changes nothing.
+    async fn read_copies(&self, _jobs: &[Job]) -> Result<Vec<CopyRead>> {
+        Err(self.capabilities().unsupported(Capability::Replay))
+    }
+
+    /// Reads the add that is deferred under a job's key. Changes nothing.
+    async fn read_deferred_add(&self, _owner: &Job) -> CopyRead {
+        Err(self.capabilities().unsupported(Capability::Replay))
+    }
+
+    /// Returns the jobs that [`Writer::delete_schedule`] would delete. Changes nothing.
+    async fn next_runs(&self, _queue: &QueueName, _id: &str) -> Result<Vec<Job>> {
+        Ok(Vec::new())
+    }
+
+    /// See [`Guarded::request_of_copy`](crate::Guarded::request_of_copy), which sets the queue.
+    fn request_of_copy(&self, _copy: &JobCopy, _now: i64) -> Result<AddRequest> {
+        Err(self.capabilities().unsupported(Capability::Replay))
+    }
 
     /// Fails if the server is known to refuse a change, for example because the credentials allow only reading. Changes nothing.
     async fn check_intent(&self, _queue: &QueueName, _intent: Intent<'_>) -> Result<()> {

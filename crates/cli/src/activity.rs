@@ -2,11 +2,14 @@
 
 use crate::adds::table_time;
 use crate::{FAILURE, note};
+use onceover_actions::saved::text::released_keys;
 use onceover_activity::{ActivityLog, Entry, Location, Outcome, Source};
 use onceover_args::activity::ActivityOptions;
 use onceover_backend::QueueName;
 use onceover_connect::{ServerUrl, broker_address};
 use onceover_terminal::{self as terminal, Style, Text};
+use onceover_views::text::plan::joined;
+use onceover_views::text::shell;
 
 /// Prints the newest entries, and returns the exit code.
 #[must_use]
@@ -57,7 +60,8 @@ fn cells(entry: &Entry) -> [Text; 5] {
         Outcome::Failed => Style::Bad,
         Outcome::Partial | Outcome::ReadOnly | Outcome::Unconfirmed => Style::Warning,
     };
-    let detail = entry.detail.as_ref().map(|detail| format!(". {detail}")).unwrap_or_default();
+    let detail = joined([entry.detail.clone(), released_keys(entry), saved_jobs_hint(entry)].into_iter().flatten());
+    let detail = detail.map(|detail| format!(". {detail}")).unwrap_or_default();
     [
         table_time(entry.at).into(),
         entry.source.label().into(),
@@ -70,4 +74,11 @@ fn cells(entry: &Entry) -> [Text; 5] {
         Text::styled(style, entry.outcome.label()),
         format!("{}{detail}", entry.summary).into(),
     ]
+}
+
+fn saved_jobs_hint(entry: &Entry) -> Option<String> {
+    let address = &entry.server.address;
+    let server = if address.starts_with("local:") { &[][..] } else { std::slice::from_ref(address) };
+    let command = shell::flags_only("jobs", server, &[("change", entry.change.as_deref()?)])?;
+    Some(format!("To list the jobs: {command} --removed"))
 }

@@ -47,6 +47,7 @@ pub async fn change(backend: &Guarded, address: &ServerUrl, args: &ChangeOptions
     if plan.targets.len() + plan.skipped.len() < found {
         note(format!("--limit selected {} of {found} matching jobs.", plan.targets.len()));
     }
+    crate::saved::print_forecast(backend, &*plan).await;
     if !plan.targets.is_empty() && !args.yes && !is_confirmed(&question(&plan)) {
         return Ok(FAILURE);
     }

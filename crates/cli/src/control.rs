@@ -1,8 +1,10 @@
 //! `onceoverd pause`, `resume` and `clean`: changes a whole queue.
 
 use crate::change::exit_code;
+use crate::saved::{print_forecast, with_progress};
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress};
 use onceover_actions::queues as actions;
+use onceover_activity::saved::Archive;
 use onceover_args::queue::{CleanOptions, QueueOptions};
 use onceover_backend::{Backend, Capability, Cleaned, Cleanup, Error, ErrorKind, Guarded, Intent, Queue, SetPaused};
 use onceover_views::changes::job_names::ids_sentence;
@@ -35,7 +37,12 @@ pub async fn set_paused(backend: &Guarded, args: &QueueOptions, is_paused: bool)
 }
 
 /// Cleans in as many plans as it takes, each with its own preview and confirmation.
-pub async fn clean(backend: &Guarded, args: &QueueOptions, options: &CleanOptions) -> Result<u8, Error> {
+pub async fn clean(
+    backend: &Guarded,
+    args: &QueueOptions,
+    options: &CleanOptions,
+    archive: &Archive,
+) -> Result<u8, Error> {
     let CleanOptions { state, older_than_ms, limit } = *options;
     let cleanup = actions::cleanup(backend, state, older_than_ms, limit).await?;
     let (queue, mut cleaned) = (find(backend, args).await?, Cleaned::default());
@@ -56,6 +63,7 @@ pub async fn clean(backend: &Guarded, args: &QueueOptions, options: &CleanOption
         }
         note(actions::clean_preview(&plan, older_than_ms));
         note(ids_sentence(plan.targets.iter().map(|target| target.job.id.as_str())));
+        print_forecast(backend, &*plan).await;
         if !args.yes && !is_confirmed("Remove the jobs?") {
             if cleaned.removed > 0 {
                 note(format!("In the earlier steps: {}", actions::clean_summary(state, &cleaned)));
@@ -63,8 +71,10 @@ pub async fn clean(backend: &Guarded, args: &QueueOptions, options: &CleanOption
             return Ok(FAILURE);
         }
         let has_more = plan.has_more;
-        let Cleaned { removed, kept, skipped, error } = backend.clean(plan).await;
-        cleaned = Cleaned { removed: cleaned.removed + removed, skipped: cleaned.skipped + skipped, kept, error };
+        let Cleaned { removed, kept, skipped, error, .. } =
+            with_progress(archive, plan.targets.len() as u64, backend.clean(plan)).await;
+        cleaned =
+            Cleaned { removed: cleaned.removed + removed, skipped: cleaned.skipped + skipped, kept, error, ..cleaned };
         if !has_more || removed == 0 || cleaned.error.is_some() {
             break;
         }

@@ -5,10 +5,12 @@ use crate::search::JobMatcher;
 use crate::{CHANGED, note};
 use onceover_actions::jobs::not_found;
 use onceover_actions::queue_name;
+use onceover_activity::saved::Archive;
 use onceover_args::jobs::{JobsOptions, SearchText};
 use onceover_backend::record::{PayloadEdit, Run};
+use onceover_backend::saved::CopyFacts;
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
-use onceover_connect::{AllQueues, NamedQueue};
+use onceover_connect::{AllQueues, NamedQueue, ServerUrl};
 use onceover_terminal::{self as terminal, Style, Text};
 use onceover_views::rows::job::is_job_filter;
 use onceover_views::text::content::text_or_size;
@@ -16,12 +18,13 @@ use onceover_views::text::queue::GONE_JOB;
 use onceover_views::text::queue::job_note;
 use onceover_views::text::queue_health::stalls_sentence;
 use onceover_views::text::record::{edit_text, run_text};
-use onceover_views::text::{plural, visible};
+use onceover_views::text::{plural, shell, visible};
 use serde::Serialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
+use std::sync::Arc;
 
 /// The number of characters of a payload or error in a table row.
 const SUMMARY_CHARS_MAX: usize = 80;
@@ -46,6 +49,8 @@ struct Line<'a> {
     ended_at: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     removed_at: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    saved: Option<&'a CopyFacts>,
     error: Option<&'a str>,
     data: Option<&'a RawValue>,
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
@@ -75,13 +80,19 @@ struct Details<'a> {
     edits: &'a [PayloadEdit],
 }
 
-pub async fn list(backend: &dyn Backend, options: JobsOptions) -> Result<u8, Error> {
-    let JobsOptions { queue, states, search, limit, removed, json } = options;
+pub async fn list(
+    backend: &AllQueues,
+    address: &ServerUrl,
+    archive: &Arc<Archive>,
+    options: JobsOptions,
+) -> Result<u8, Error> {
+    let JobsOptions { queue, states, search, change, limit, removed, json } = options;
     let matcher = JobMatcher::new(backend, &search).await?;
-    let mut pages =
-        matcher.list(backend, queue.as_deref(), JobsQuery { states: states.clone(), removed, ..JobsQuery::default() });
+    let query = JobsQuery { states: states.clone(), removed, ..JobsQuery::default() };
+    let mut pages = matcher.list_any(backend, archive, queue.as_deref(), query, change).await?;
     let (mut rows, mut found, mut too_large) = (Vec::new(), 0, None);
     let mut has_gone = false;
+    let mut undo = None;
     while found <= limit
         && let Some(page) = pages.next().await?
     {
@@ -90,6 +101,13 @@ pub async fn list(backend: &dyn Backend, options: JobsOptions) -> Result<u8, Err
         found += page.rows.len();
         for mut job in page.rows.into_iter().take(remaining) {
             has_gone |= job.state == JobState::Gone && !removed;
+            if undo.is_none()
+                && let Some(saved) = job.links.saved.as_ref().filter(|saved| saved.brought_back_as.is_none())
+            {
+                let queue = job.queue.to_string();
+                undo =
+                    shell::flags_only("replay", &address.arguments(), &[("queue", &queue), ("change", &saved.change)]);
+            }
             if !json {
                 rows.push(cells(&job));
                 continue;
@@ -107,18 +125,23 @@ pub async fn list(backend: &dyn Backend, options: JobsOptions) -> Result<u8, Err
     if !rows.is_empty() {
         terminal::print_table(["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR PAYLOAD"], rows);
     }
+    if let (Some(command), false) = (undo, json) {
+        note(format!(
+            "To bring back the last removal, or with --removed ID in place of --change one job:\n  {command}"
+        ));
+    }
     if has_gone {
         note(GONE_JOB);
     }
     if found == 0 {
         note(pages.empty_note(if removed { "No removed jobs found." } else { "No jobs found." }));
         note_unsupported_filter(&search);
-        if !removed && backend.system() == onceover_backend::System::Onceover {
-            let mut pages =
-                matcher.list(backend, queue.as_deref(), JobsQuery { states, removed: true, ..JobsQuery::default() });
-            if pages.next().await.is_ok_and(|page| page.is_some_and(|page| !page.rows.is_empty())) {
-                note("Removed jobs match. To list them, add --removed.");
-            }
+        let query = JobsQuery { states, removed: true, ..JobsQuery::default() };
+        if !removed
+            && let Ok(mut pages) = matcher.list_any(backend, archive, queue.as_deref(), query, None).await
+            && pages.next().await.is_ok_and(|page| page.is_some_and(|page| !page.rows.is_empty()))
+        {
+            note("Removed jobs match. To list them, add --removed.");
         }
     } else if found > limit {
         note(format!("More than {limit} jobs match. Raise --limit to see more, or narrow the search with --find."));
@@ -219,10 +242,17 @@ async fn show_one(server: &AllQueues, backend: &dyn Backend, queue: &str, id: &s
 }
 
 /// Prints the record of a removed job, as [`show`] does for an existing one.
-pub async fn show_removed(server: &AllQueues, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
-    let jobs = server.removed_job(queue, id).await?;
+pub async fn show_removed(
+    server: &AllQueues,
+    archive: &Arc<Archive>,
+    queue: &str,
+    id: &str,
+    json: bool,
+) -> Result<u8, Error> {
+    let (jobs, notes) = crate::removed::find(server, archive, queue, id).await?;
+    notes.inspect(|notes| terminal::warn(notes));
     let Some(first) = jobs.first() else {
-        note(format!("The add log has no removed job {} in {}.", visible(id), visible(queue)));
+        note(crate::removed::not_found(queue, id));
         return Ok(CHANGED);
     };
     if json {
@@ -285,6 +315,7 @@ fn line<'a>(job: &'a Job, detail: Option<&'a JobDetail>) -> Line<'a> {
         started_at: job.started_at,
         ended_at: job.finished_at,
         removed_at: job.removed_at,
+        saved: job.links.saved.as_deref(),
         error: job.error.as_ref().and_then(Content::text),
         data: job.data.text().and_then(|data| serde_json::from_str(data).ok()),
         not_loaded: not_loaded(job, detail),
@@ -337,11 +368,20 @@ fn cells(job: &Job) -> [Text; 6] {
 }
 
 pub fn state_label(job: &Job) -> String {
-    match (job.removed_at, job.state) {
+    let mut label = match (job.removed_at, job.state) {
         (None, state) => state.as_str().to_owned(),
         (Some(_), JobState::Gone) => "removed".to_owned(),
         (Some(_), state) => format!("{state}, removed"),
+    };
+    if let Some(saved) = &job.links.saved {
+        let remarks = [
+            (!saved.is_confirmed, ", unconfirmed"),
+            (!saved.is_same_server, ", server unverified"),
+            (saved.brought_back_as.is_some(), ", brought back"),
+        ];
+        label.extend(remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, remark)| remark));
     }
+    label
 }
 
 fn edit_lines(detail: &JobDetail) -> Vec<String> {

@@ -17,8 +17,10 @@ mod queues;
 mod recorder;
 mod recover;
 mod release;
+mod removed;
 mod rule;
 pub mod run;
+mod saved;
 mod search;
 mod why;
 mod workers;
@@ -26,12 +28,16 @@ mod workers;
 pub use generate::generate;
 
 use crate::recorder::{Completion, Recorder};
+use onceover_actions::saved::server_key;
 use onceover_activity::Source;
+use onceover_activity::saved::{Archive, SavedJobs};
 use onceover_args::client::{Operation, Request, RuleAction};
+use onceover_backend::saved::with_store;
 use onceover_backend::{Backend, Error, ErrorKind};
 use onceover_connect::{AllQueues, ServerUrl};
 use onceover_terminal::{self as terminal, is_confirmed, note, progress};
 use serde::Serialize;
+use std::sync::Arc;
 
 /// The exit code for an error or a declined prompt.
 const FAILURE: u8 = 1;
@@ -57,17 +63,22 @@ pub fn run(request: Request) -> u8 {
 }
 
 /// Runs a command, and records it if it is a change.
-async fn execute(request: Request) -> Result<u8, Error> {
-    let Some(change) = recorder::describe(&request.operation) else { return dispatch(request, None).await };
-    let recorder = Recorder::new(Source::Cli, &request.address, change).await;
+async fn execute(mut request: Request) -> Result<u8, Error> {
+    request.no_save |= saved::is_turned_off(&request.address);
+    let archive = Archive::new(&SavedJobs::from_env().turned_off(request.no_save));
+    let Some(change) = recorder::describe(&request.operation) else { return dispatch(request, None, &archive).await };
+    let address = request.address.clone();
+    let recorder = Recorder::new(Source::Cli, &address, change, &archive).await;
     let result = tokio::select! {
         biased;
         () = recorder.watch_interrupts() => {
             note(format!("Interrupted after changing {}. More may have been changed.", recorder.abandon()));
+            saved::print_receipt(&archive, &address);
             return Ok(INTERRUPTED);
         }
-        result = dispatch(request, Some(&recorder)) => result,
+        result = with_store(archive.clone(), Box::pin(dispatch(request, Some(&recorder), &archive))) => result,
     };
+    saved::print_receipt(&archive, &address);
     recorder.finish(match &result {
         Ok(CHANGED) => Completion::Skipped,
         Ok(_) => Completion::Normal,
@@ -90,11 +101,12 @@ async fn open_quietly(address: &ServerUrl, hint: Option<&str>) -> Result<AllQueu
     })
 }
 
-async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, Error> {
-    let Request { address, address_hint, is_default_address, operation } = request;
+async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<Archive>) -> Result<u8, Error> {
+    let Request { address, address_hint, no_save, is_default_address, operation } = request;
     let reads_default_broker = is_default_address && recorder.is_none();
     let connect = async || {
         let backend = open(&address, address_hint).await?;
+        archive.set_server(server_key(&address, backend.server_ids()));
         if reads_default_broker && backend.known_queues().await.is_ok_and(|queues| queues.is_empty()) {
             note(NO_QUEUES);
         }
@@ -115,9 +127,9 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
                 result => break result,
             }
         },
-        Operation::Jobs(options) => jobs::list(&connect().await?, options).await,
+        Operation::Jobs(options) => jobs::list(&connect().await?, &address, archive, options).await,
         Operation::Job { queue, id, removed: true, json } => {
-            jobs::show_removed(&connect().await?, &queue, &id, json).await
+            jobs::show_removed(&connect().await?, archive, &queue, &id, json).await
         }
         Operation::Job { queue, id, removed: false, json } => jobs::show(&connect().await?, &queue, &id, json).await,
         Operation::Why(options) => why::run(&connect().await?, &address, &options).await,
@@ -127,6 +139,9 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
         Operation::Change(mut options) => change::change(&select(&mut options.queue).await?, &address, &options).await,
         Operation::Recover(mut options) => recover::recover(&select(&mut options.queue).await?, &options).await,
         Operation::Replay(mut options) => add::replay(&select(&mut options.queue).await?, &address, options).await,
+        Operation::BringBack(options) => saved::bring_back(&connect().await?, archive, &options, recorder).await,
+        Operation::EraseSaved(options) => saved::erase(&connect().await?, archive, options, recorder),
+        Operation::ReplayLocally(options) => saved::replay_locally(&connect().await?, &options, recorder).await,
         Operation::Check(options) => {
             let server = if options.is_quiet { open_quietly(&address, address_hint).await? } else { connect().await? };
             check::command::run(&server.searching_all_prefixes(), &address, &options).await
@@ -140,20 +155,13 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>) -> Result<u8, E
             control::set_paused(&select(&mut options.queue).await?, &options, is_paused).await
         }
         Operation::Clean(mut options, clean) => {
-            control::clean(&select(&mut options.queue).await?, &options, &clean).await
+            control::clean(&select(&mut options.queue).await?, &options, &clean, archive).await
         }
         Operation::Rule { action, yes, json } => {
-            // `rule::run` reports a failed connection.
-            if let RuleAction::Set(rule) = &action
-                && address.is_broker()
-                && let Ok(server) = AllQueues::open(&address).await
-                && let Some(queue) = server.redis_queues(rule["queue"].as_str()).first()
-            {
-                terminal::warn(&format!("Rules apply only to bunqueue queues, so this one does not affect `{queue}`."));
-            }
+            warn_of_namesake(&address, &action).await;
             rule::run(&address, action, yes, json, recorder).await
         }
-        Operation::Mcp { allow_changes } => mcp::serve(address.clone(), address_hint, allow_changes).await,
+        Operation::Mcp { allow_changes } => mcp::serve(address.clone(), address_hint, allow_changes, no_save).await,
     }
 }
 
@@ -169,5 +177,16 @@ fn scan_progress(scanned: u64, total: Option<u64>) -> String {
 fn print_result(json: bool, line: &impl Serialize) {
     if json {
         terminal::print_json(line);
+    }
+}
+
+async fn warn_of_namesake(address: &ServerUrl, action: &RuleAction) {
+    // `rule::run` reports a failed connection.
+    if let RuleAction::Set(rule) = action
+        && address.is_broker()
+        && let Ok(server) = AllQueues::open(address).await
+        && let Some(queue) = server.redis_queues(rule["queue"].as_str()).first()
+    {
+        terminal::warn(&format!("Rules apply only to bunqueue queues, so this one does not affect `{queue}`."));
     }
 }

@@ -1,6 +1,7 @@
 //! Records the change of one command or MCP tool call in the activity log.
 
 use onceover_actions::queues::clean_change;
+use onceover_activity::saved::Archive;
 use onceover_activity::{ActivityLog, Change, Ending, Location, Outcome, Recording, Server, Source, Verb};
 use onceover_args::client::ReplayOf;
 use onceover_args::client::{Operation, RuleAction};
@@ -45,7 +46,7 @@ pub enum Completion {
 }
 
 impl Recorder {
-    pub async fn new(source: Source, address: &ServerUrl, change: Change) -> Recorder {
+    pub async fn new(source: Source, address: &ServerUrl, change: Change, archive: &Arc<Archive>) -> Recorder {
         let env = |name: &str| std::env::var(name).ok();
         let database = match address.loopback_broker() {
             Some(socket) => onceover_maintenance::database_label(socket).await,
@@ -58,7 +59,7 @@ impl Recorder {
         let fallback = data_file(&env).ok().flatten().or(database).filter(|file| file.exists());
         let log =
             ActivityLog::open(&Location::from_env(&env), fallback.as_deref(), source).with_warnings(terminal::warn);
-        let recording = Arc::new(log.record(server, change));
+        let recording = Arc::new(log.record(server, change).with_archive(archive));
         let interrupt_watcher = Arc::new(OnceLock::<mpsc::Sender<_>>::new());
         let (started, watcher) = (Arc::clone(&recording), Arc::clone(&interrupt_watcher));
         let counter = ChangeCounter::new(move |tally| {
@@ -140,7 +141,8 @@ impl Recorder {
 
 fn ending(tally: Tally) -> Ending {
     if let Some(add) = tally.add.as_ref().filter(|_| tally.applied == 1) {
-        return Ending::of_add(&add.job, matches!(add.decision, Decision::Created | Decision::Replaced));
+        let is_created = matches!(add.decision, Decision::Created | Decision::Replaced);
+        return Ending { changed: Some(1), ..Ending::of_add(&add.job, is_created) };
     }
     let ending = Ending::of_items(tally.applied, tally.error.is_some() || tally.skipped > 0, tally.is_unconfirmed());
     let Some(error) = tally.error else {
@@ -190,6 +192,11 @@ pub fn describe(operation: &Operation) -> Option<Change> {
             ReplayOf::Job(id) => Change::replay(Some(&options.queue), id),
             ReplayOf::Add(seq) => Change::replay_logged(Some(&options.queue), *seq),
         },
+        Operation::BringBack(options) => {
+            Change::bring_back(options.queue.as_deref()).with_target(options.id.as_ref().or(options.change.as_ref())?)
+        }
+        Operation::EraseSaved(options) => Change::erase_saved(options.queue.as_deref()),
+        Operation::ReplayLocally(options) => Change::replay_locally(&options.id),
         Operation::Recover(options) => Change::replay_many(Some(&options.queue)),
         Operation::Add(options, _) => Change::add(&options.queue),
         Operation::SetPaused(options, is_paused) => Change::set_paused(&options.queue, *is_paused),

@@ -37,6 +37,7 @@ pub async fn release(
     actions::check_release(backend, std::slice::from_ref(&key)).await?;
     let plan = actions::plan_release(backend, std::slice::from_ref(&key), deferred);
     note(actions::preview(&key, deferred));
+    crate::saved::print_forecast(backend, &plan).await;
     if !args.yes && !is_confirmed("Release the key?") {
         return Ok(FAILURE);
     }

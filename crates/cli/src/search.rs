@@ -1,8 +1,11 @@
 //! Applies the UI's filter language to the lists of commands and MCP tools.
 
 use crate::listing::Listing;
+use crate::removed::RemovedPages;
+use onceover_activity::saved::Archive;
 use onceover_args::jobs::SearchText;
 use onceover_backend::{Add, AddsMode, Backend, Error, Instant, Job, JobIdScope, JobSearch, JobsQuery, Key, QueueName};
+use onceover_connect::AllQueues;
 use onceover_views::api::view::{ApiError, SearchMatch};
 use onceover_views::query::filter::{Filter, Row, exact_key_filter};
 use onceover_views::query::filter_times::{TimeZone, with_utc_offsets};
@@ -132,6 +135,27 @@ impl JobMatcher {
         let search = (!self.search.filter.is_empty()).then(|| Arc::clone(self) as Arc<dyn JobSearch>);
         let pages = backend.jobs(JobsQuery { queue: queue.map(str::to_owned), search, ..query });
         Listing::new(backend, queue, "job", pages).failing_if_empty(self.search.invalid.clone())
+    }
+
+    /// Works like [`JobMatcher::list`], but also for removed jobs, of one change or of all.
+    pub async fn list_any<'a>(
+        self: &Arc<Self>,
+        server: &'a AllQueues,
+        archive: &Arc<Archive>,
+        queue: Option<&'a str>,
+        query: JobsQuery,
+        change: Option<String>,
+    ) -> Result<Listing<'a, Job>, Error> {
+        if !query.removed {
+            return Ok(self.list(server, queue, query));
+        }
+        let query = JobsQuery {
+            queue: queue.map(str::to_owned),
+            search: Some(Arc::clone(self) as Arc<dyn JobSearch>),
+            ..query
+        };
+        let pages = RemovedPages::open(server, archive, query, change).await?;
+        Ok(Listing::new(server, queue, "job", pages).failing_if_empty(self.search.invalid.clone()))
     }
 
     /// Returns what matched in a listed job.

@@ -8,6 +8,7 @@ mod health;
 mod logging;
 
 use crate::banner::Addresses;
+use onceover_activity::saved::SavedJobs;
 use onceover_activity::{ActivityLog, Location, Source};
 use onceover_args::USAGE;
 use onceover_args::daemon::{self, Action, Settings, UiPort};
@@ -181,6 +182,7 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     let opening = settings.ui_opening;
     let ui = bind_ui(settings.ui, opening.host)?;
     let location = Location::from_env(&|name| std::env::var(name).ok());
+    let saved_jobs = SavedJobs::from_env().for_broker(&settings.broker.data);
     let activity = ActivityLog::for_broker(&location, &settings.broker.data, Source::Web);
     let (address, serves_redis) = (settings.broker.addr(), settings.broker.serves_redis);
     let broker = Broker::open(BrokerConfig { time: time_source(), ..settings.broker })?;
@@ -201,6 +203,7 @@ async fn serve(settings: Settings) -> Result<(), Error> {
     let rules = HttpConfig { listen: opening, cors: settings.cors, read_only: settings.read_only };
     let inspector = Inspector::new(server.clone())
         .with_activity(activity)
+        .with_saved_jobs(saved_jobs)
         .with_connections(connections.with_certificate_folder(certificate_folder(&handle)))
         .with_alert_folder(alert_folder)
         .with_alerts(|title, text| tracing::warn!("{title}. {text}"));

@@ -9,14 +9,21 @@ use crate::alerts::local::{Alerts, Notifier};
 use crate::core_backend::CoreRows;
 use crate::demo::Demo;
 use crate::keys::health::HealthCache;
+use crate::saved_jobs::{SavedSource, SavedState, add_receipt};
 use crate::server::LocalServer;
+use onceover_actions::saved::server_key;
+use onceover_activity::saved::{Archive, SavedJobs};
 use onceover_activity::{ActivityLog, Recording, Server};
+use onceover_backend::saved::with_store;
 use onceover_backend::{BoxFuture, Error, QueueName};
 use onceover_backend_view::{Connections, Editor, build_address, parse_address};
 use onceover_broker::{BrokerHandle, BrokerStatus, DataLocation};
 use onceover_connect::ServerUrl;
 use onceover_playground as playground;
-use onceover_views::api::request::{ActivityRequest, AppRequest, ConnectionRequest, Envelope, Request};
+use onceover_views::api::request::{
+    ActivityRequest, AppRequest, BrokerAction, ConnectionRequest, Envelope, JobsQuery, QueueQuery, Request,
+    SavedRequest,
+};
 use onceover_views::api::view::{ApiError, ApiErrorCode, Changed, Overview, Reply};
 use onceover_views::query::filter::exact_key_filter;
 use serde_json::Value;
@@ -34,6 +41,7 @@ pub struct Inspector {
     pub(crate) settings: Settings,
     connections: Connections,
     activity: ActivityLog,
+    pub(crate) saved: SavedState,
 }
 
 #[derive(Clone)]
@@ -73,6 +81,7 @@ impl Inspector {
             settings: Settings::default(),
             connections: Connections::default(),
             activity: ActivityLog::default(),
+            saved: SavedState::default(),
         }
     }
 
@@ -92,6 +101,13 @@ impl Inspector {
     #[must_use]
     pub fn with_activity(self, activity: ActivityLog) -> Inspector {
         Inspector { activity, ..self }
+    }
+
+    /// Saves removed jobs there instead of in memory.
+    #[must_use]
+    pub fn with_saved_jobs(mut self, store: SavedJobs) -> Inspector {
+        self.saved.store = store;
+        self
     }
 
     /// Records the result of the system's Save dialog. If the file exists, the user has agreed to replace it, so the next backup may.
@@ -164,11 +180,17 @@ impl Inspector {
     async fn respond(&self, request: &Value) -> Result<Value, ApiError> {
         let Envelope { at, plan, epoch, request } =
             Envelope::parse(request).map_err(|cause| error(ApiErrorCode::BadRequest, cause))?;
-        let recording = self.start_recording(at.as_deref(), &request);
-        let reply = match at {
-            Some(address) => self.handle_remote(&address, request, plan.as_deref(), epoch).await,
-            None => self.handle_local(request, plan.as_deref()).await,
+        let is_poll = matches!(request, Request::Connection(_) | Request::QueueQuery(QueueQuery::Overview));
+        let archive = self.open_archive(at.as_deref(), plan.as_deref(), !is_poll);
+        let recording = self.start_recording(at.as_deref(), &request, &archive);
+        let handling: BoxFuture<'_, _> = match &at {
+            Some(address) => Box::pin(self.handle_remote(address, request, plan.as_deref(), epoch, &archive)),
+            None => Box::pin(self.handle_local(request, plan.as_deref(), &archive)),
         };
+        let mut reply = with_store(archive.clone(), handling).await;
+        if let Ok(Reply::Action(result)) = &mut reply {
+            add_receipt(result, &archive);
+        }
         recording.inspect(|recording| recording.finish(activity::ending(&reply)));
         serde_json::to_value(&reply?).map_err(|cause| error(ApiErrorCode::Internal, cause))
     }
@@ -184,14 +206,15 @@ impl Inspector {
     }
 
     /// Starts the activity log's entry for a request, if it is a change.
-    fn start_recording(&self, at: Option<&str>, request: &Request) -> Option<Recording> {
+    fn start_recording(&self, at: Option<&str>, request: &Request, archive: &Arc<Archive>) -> Option<Recording> {
+        let at = if matches!(request, Request::Saved(SavedRequest::ReplayLocally { .. })) { None } else { at };
         let change = activity::describe(request, at.is_some())?;
         // A script may send an address with its password. One that is invalid cannot be open.
         let server = match at {
             Some(address) => Server::remote(ServerUrl::parse(address).ok()?),
             None => self.logged_server(),
         };
-        let recording = self.activity.record(server, change);
+        let recording = self.activity.record(server, change).with_archive(archive);
         if let Some(connection) = at.and_then(|address| self.connections.get(address).ok()) {
             recording.resolve_queue(|name| connection.cache().names.find(name).map(QueueName::short));
         }
@@ -199,7 +222,7 @@ impl Inspector {
         Some(recording)
     }
 
-    fn logged_server(&self) -> Server {
+    pub(crate) fn logged_server(&self) -> Server {
         match &self.source {
             Source::Running(server) => Server::local(&server.broker().data_file()),
             Source::Closed(closed) => Server::local(closed.data_file.as_ref()),
@@ -217,6 +240,7 @@ impl Inspector {
         mut request: Request,
         plan: Option<&str>,
         epoch: Option<u32>,
+        archive: &Arc<Archive>,
     ) -> Result<Reply, ApiError> {
         let read_only = self.settings.read_only();
         if self.settings.is_locked() && !self.connections.is_home(address) {
@@ -230,7 +254,8 @@ impl Inspector {
             Request::QueueQuery(_)
                 | Request::Connection(ConnectionRequest::Poll | ConnectionRequest::AllowChanges { allowed: false, .. })
         );
-        if read_only && !only_reads {
+        // Requests about saved jobs check the mode themselves.
+        if read_only && !only_reads && !matches!(request, Request::Saved(_)) {
             return Err(error(ApiErrorCode::ReadOnly, "Changes are not allowed in read-only mode."));
         }
         self.connections.limit_write_access(address, &mut request);
@@ -239,21 +264,58 @@ impl Inspector {
             return Err(Error::server_changed().into());
         }
         connection.use_tracker(&self.alerts.remote);
-        let mut reply = connection.handle(request, plan).await?;
+        archive
+            .set_server(server_key(&ServerUrl::parse(address).map_err(Error::from)?, connection.backend.server_ids()));
+        let saved = SavedSource { inspector: self, connection: Some(&*connection), archive };
+        let mut reply = match request {
+            Request::Saved(request) => saved.handle(request, plan).await?,
+            Request::QueueQuery(QueueQuery::Jobs(query @ JobsQuery { removed: Some(_), .. })) => {
+                saved.jobs(query).await?
+            }
+            request => connection.handle(request, plan).await?,
+        };
         if let Reply::Overview(overview) = &mut reply {
             overview.read_only |= read_only;
         }
         Ok(reply)
     }
 
-    async fn handle_local(&self, request: Request, plan: Option<&str>) -> Result<Reply, ApiError> {
+    async fn handle_local(
+        &self,
+        request: Request,
+        plan: Option<&str>,
+        archive: &Arc<Archive>,
+    ) -> Result<Reply, ApiError> {
+        let uses_copies = matches!(
+            request,
+            Request::Saved(_)
+                | Request::QueueAction(_)
+                | Request::BrokerAction(_)
+                | Request::QueueQuery(QueueQuery::Jobs(JobsQuery { removed: Some(_), .. }))
+        );
+        // If the broker has stopped, the request itself reports that.
+        if uses_copies && let Ok(server) = self.local_key().await {
+            archive.set_server(server);
+        }
+        let saved = SavedSource { inspector: self, connection: None, archive };
         let mut result = match request {
+            Request::Saved(request) => return saved.handle(request, plan).await,
+            Request::QueueQuery(QueueQuery::Jobs(query @ JobsQuery { removed: Some(_), .. })) => {
+                return saved.jobs(query).await;
+            }
             Request::App(request) => return self.handle_app(request).await,
             Request::Activity(request) => return self.read_activity(None, request),
             Request::QueueQuery(query) => return self.query_queues(query).await,
             Request::BrokerQuery(query) => return self.query_broker(query).await,
             Request::QueueAction(action) => self.change_queues(action, plan).await?,
-            Request::BrokerAction(action) => self.change_broker(action, plan).await?,
+            Request::BrokerAction(action) => {
+                let erases_copies = action == BrokerAction::ClearLog;
+                let result = self.change_broker(action, plan).await?;
+                if erases_copies {
+                    self.erase_local_copies(archive)?;
+                }
+                result
+            }
             Request::Connection(_) => return Err(error(ApiErrorCode::BadRequest, "at: must be a server address")),
         };
         self.alerts.invalidate();

@@ -21,6 +21,8 @@ mod local_queries;
 mod local_recovery;
 mod query;
 pub mod rest;
+mod saved_jobs;
+mod saved_list;
 mod server;
 mod whatif;
 

@@ -13,7 +13,7 @@ const CHANGING = ['promote_job', 'release_key', 'remove_job', 'replay_add', 'ret
 async function assistant(...flags: string[]) {
   const client = new Client({ name: 'test', version: '1' });
   // The SDK passes on only a few variables, and the activity log must stay out of the user's home folder.
-  const env = { ONCEOVER_ACTIVITY_LOG: process.env.ONCEOVER_ACTIVITY_LOG ?? '' };
+  const env = { ONCEOVER_ACTIVITY_LOG: process.env.ONCEOVER_ACTIVITY_LOG ?? '', ONCEOVER_SAVED_JOBS: 'off' };
   await client.connect(new StdioClientTransport({ command: program, args: ['mcp', '--port', port, ...flags], env }));
   const ask = async (name: string, asked = {}) => {
     const answer = await client.callTool({ name, arguments: asked });

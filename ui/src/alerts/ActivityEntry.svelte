@@ -6,8 +6,11 @@
   import { momentTitle, visible } from '../lib/format';
   import type { IconName } from '../lib/icons';
   import { colorOf, nameOf, placeOf } from '../lib/places.svelte';
+  import { hrefTo } from '../lib/links';
+  import { route } from '../lib/route.svelte';
   import { settings } from '../lib/settings.svelte';
   import LogRow from './LogRow.svelte';
+  import { closeAlerts } from './panel.svelte';
 
   let { row }: { row: ActivityRow } = $props();
 
@@ -65,6 +68,13 @@
   {/if}
   <i class="dot tone-{server.tone}"></i>
   <span title={visible(row.server)}>{visible(server.name)}</span> · {SOURCES[row.source]}
+  {#if row.change && (route.place.at ? row.server === route.place.at : row.isLocal)}
+    · <a
+      href={hrefTo('jobs', { state: 'removed', change: row.change })}
+      data-testid="activity.savedJobs"
+      onclick={() => closeAlerts()}>Show removed jobs</a
+    >
+  {/if}
   {#snippet end()}
     <time class="sub num" datetime={new Date(row.at).toISOString()} title={momentTitle(row.at)}>
       {timeOfDay(row.at, settings.times === 'utc')}

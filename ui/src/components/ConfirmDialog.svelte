@@ -5,7 +5,7 @@
   import Modal from '../controls/Modal.svelte';
   import { runConfirmed, type Perform } from '../lib/actions';
   import { beginAt } from '../lib/beginAt';
-  import { live } from '../lib/live.svelte';
+  import { ask, live } from '../lib/live.svelte';
   import { isLookingOnly } from '../lib/places.svelte';
   import { currentTarget } from '../lib/route.svelte';
   import AllowNote from './AllowNote.svelte';
@@ -28,6 +28,8 @@
     ready?: boolean;
     /** Whether the question is about the permission itself. */
     permission?: boolean;
+    /** Whether only this computer is changed, and not the connected server. */
+    isLocal?: boolean;
     /** Whether `run` closes the dialog, so that it can also leave it open. */
     closesItself?: boolean;
     /** Why the verb cannot be pressed. */
@@ -47,7 +49,8 @@
     typed,
     danger = true,
     ready = false,
-    permission = false,
+    isLocal = false,
+    permission = isLocal,
     closesItself = false,
     off = null,
     run,
@@ -66,6 +69,9 @@
   /** Whether the response is so late that the user may try to cancel the request. */
   let isLate = $state(false);
   let hasFailed = $state(false);
+  let progress = $state('');
+  /** The plan that is being applied. */
+  let plan: string | undefined;
   /** Counts how often the dialog has opened or closed, so that a late result leaves the next dialog alone. */
   let toggles = 0;
   const isOpen = $derived(open);
@@ -84,12 +90,33 @@
     return () => (toggles += 1);
   });
 
+  $effect(() => {
+    if (!isLate) return;
+    progress = '';
+    const timer = setInterval(() => {
+      // The change itself reports any error.
+      if (plan)
+        ask({ type: 'changeProgress', of: plan }).then(
+          ({ text }) => (progress = text),
+          () => {},
+        );
+    }, LATE_MS);
+    return () => clearInterval(timer);
+  });
+
+  function runWithProgress(send: Perform): Promise<unknown> {
+    return run((request, silent) => {
+      plan = request.plan;
+      return send(request, silent);
+    });
+  }
+
   async function go() {
     if (blocked !== null || busy || needsRefresh) return;
     const before = toggles;
     busy = true;
     const timer = setTimeout(() => (isLate = toggles === before), LATE_MS);
-    const succeeded = await runConfirmed(target, run, allows);
+    const succeeded = await runConfirmed(target, runWithProgress, allows);
     clearTimeout(timer);
     busy = isLate = false;
     if (toggles !== before) return;
@@ -119,7 +146,7 @@
     {#if !permission}<AllowNote />{/if}
     {#if !live.connected}<p class="warn" role="status">The server is not connected.</p>{/if}
     {#if isLate}<p class="warn" role="status">
-        Waiting for the server. Closing this dialog does not cancel the change.
+        Waiting for the server. Closing this dialog does not cancel the change. {progress}
       </p>{/if}
   </div>
   <form
@@ -144,7 +171,7 @@
     {/if}
   </form>
   {#snippet footer()}
-    <ConnectionLabel {target} />
+    {#if !isLocal}<ConnectionLabel {target} />{/if}
     <button
       class="btn ghost"
       type="button"

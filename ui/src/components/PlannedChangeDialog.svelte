@@ -1,4 +1,4 @@
-<!-- @component Confirms a change to a flow or a schedule. It opens once its preview has loaded, and applies that preview's plan. -->
+<!-- @component Confirms a change to a flow, a schedule or saved jobs. It opens once its preview has loaded, and applies that preview's plan. -->
 <script lang="ts">
   import { untrack } from 'svelte';
   import type { Perform } from '../lib/actions';
@@ -9,9 +9,13 @@
 
   let { pending }: { pending: PlannedChange } = $props();
 
-  const { title, verb, danger, testid, load } = untrack(() => pending);
+  const { title, verb, danger, isLocal = false, canBeSlow, testid, load } = untrack(() => pending);
   let loaded = $state.raw<Awaited<ReturnType<typeof load>> | null>(null);
   let refusal = $state<string | null>(null);
+  /** A long preview opens the dialog before it has loaded. */
+  let isSlow = $state(false);
+  const SLOW_MS = 500;
+  if (canBeSlow) setTimeout(() => (isSlow = true), SLOW_MS);
   const preview = $derived(loaded?.[0]);
 
   async function refresh(): Promise<void> {
@@ -31,13 +35,14 @@
 </script>
 
 <ConfirmDialog
-  bind:open={() => loaded !== null || refusal !== null, () => (plannedChange.pending = null)}
+  bind:open={() => loaded !== null || refusal !== null || isSlow, () => (plannedChange.pending = null)}
   {title}
   {verb}
   {danger}
+  {isLocal}
   {testid}
-  ready={!danger && !refusal && !preview?.warning}
-  off={refusal}
+  ready={!!preview && !danger && !refusal && !preview?.warning}
+  off={refusal ?? (loaded ? null : 'Checking…')}
   {run}
   {refresh}
 >
@@ -47,6 +52,7 @@
       <p><Sentence text={preview.text} /></p>
       {#if preview.warning}<p class="warn"><Sentence text={preview.warning} /></p>{/if}
       <DeletedJobs jobs={preview.deleted} total={preview.deletedTotal} />
+    {:else}<p>Checking…</p>
     {/if}
   </div>
 </ConfirmDialog>

@@ -201,6 +201,14 @@
     disabled={isProduction}
     onchange={(readOnly) => Object.assign(draft, { readOnly })}
   />
+
+  <span class="label">Copies</span>
+  <SwitchField
+    name="savesJobs"
+    label="Save removed jobs on this computer for 7 days"
+    checked={draft.savesJobs}
+    onchange={(savesJobs) => Object.assign(draft, { savesJobs })}
+  />
 </form>
 
 <div id="connection-result" role="status">

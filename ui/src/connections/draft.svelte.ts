@@ -31,6 +31,7 @@ export class Draft {
   name = $state('');
   environment = $state<Environment>('production');
   readOnly = $state(true);
+  savesJobs = $state(true);
   useKeychain = $state(false);
   server = $state<ServerFields>({ url: '', serverType: null, ...NO_TLS });
   password = $state('');
@@ -55,7 +56,7 @@ export class Draft {
   constructor(saved?: SavedConnection) {
     if (!saved) return;
     const { id, name, environment, readOnly, address } = saved;
-    Object.assign(this, { id, name, environment, readOnly, address });
+    Object.assign(this, { id, name, environment, readOnly, address, savesJobs: saved.savesJobs ?? true });
     this.server = { ...saved.server };
     this.useKeychain = saved.inKeychain;
   }
@@ -165,6 +166,7 @@ export class Draft {
       id: this.id,
       name: this.name.trim(),
       environment: this.environment,
+      savesJobs: this.savesJobs,
       readOnly: this.readOnly || this.environment === 'production',
       useKeychain: this.useKeychain,
       server: $state.snapshot(this.server),

@@ -3,6 +3,7 @@
   import type { JobCounts } from '../bindings/JobCounts';
   import type { JobState } from '../bindings/JobState';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
+  import CopiesNote from '../components/CopiesNote.svelte';
   import Ident from '../components/Ident.svelte';
   import QueueName from '../components/QueueName.svelte';
   import SampleList from '../components/SampleList.svelte';
@@ -81,7 +82,7 @@
       {:else if bulk.action === 'retry'}Jobs return to waiting with the same IDs. Deduplication is skipped.
       {:else if bulk.action === 'promote'}The jobs run as soon as a worker is available.
       {:else}
-        The jobs' payloads and results will be deleted. This cannot be undone.
+        The jobs' payloads and results will be deleted. <CopiesNote note={seen.copies} />
         {#if seen.keys > 0}{plural(seen.keys, 'key')} will be released.{/if}
       {/if}
     </p>

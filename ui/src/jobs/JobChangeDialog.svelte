@@ -2,7 +2,9 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import type { JobRow } from '../bindings/JobRow';
+  import type { JobsPreview } from '../bindings/JobsPreview';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
+  import CopiesNote from '../components/CopiesNote.svelte';
   import Ident from '../components/Ident.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { offerBlocked } from '../adds/recovery.svelte';
@@ -21,6 +23,7 @@
     job: JobRow;
     plan?: string;
     note?: string | null;
+    copies?: JobsPreview['copies'];
   }
 
   const { change, jobId: id, keyRow, drawer, replay } = untrack(() => pending);
@@ -37,8 +40,8 @@
     if (status?.allowed === false) throw new Error(status.reason ?? 'This action is not available right now.');
     // For bunqueue, this change has no plan. The broker refuses it unless the job's worker is still disconnected.
     if (action === 'return' && !route.place.at && !isBullMq(row.queue)) return { job: row };
-    const { sample, plan, note } = await ask({ type: 'jobsPreview', action, jobs: { by: 'ids', ids: [id] } });
-    return { job: sample[0] ?? row, plan, note };
+    const { sample, plan, note, copies } = await ask({ type: 'jobsPreview', action, jobs: { by: 'ids', ids: [id] } });
+    return { job: sample[0] ?? row, plan, note, copies };
   }
 
   async function run(send: Perform): Promise<void> {
@@ -64,7 +67,7 @@
   {danger}
   {testid}
   boxTestid="{testid}.dialog"
-  ready={!refusal && !warning && !shown?.note && shown?.job.state !== 'active'}
+  ready={!refusal && !warning && !shown?.note && !shown?.copies?.isWarning && shown?.job.state !== 'active'}
   off={refusal}
   {run}
   {refresh}
@@ -74,7 +77,7 @@
     {:else if shown}
       {@const { job, note } = shown}
       <p><Ident text={job.name} max={40} strong /> in queue <Ident text={queueText(job.queue)} max={40} strong /></p>
-      <p>{describe(job)}</p>
+      <p>{describe(job)} <CopiesNote note={shown.copies} /></p>
       {#if change === 'remove'}
         {#if job.key?.held}<p>The key <Ident text={job.key.key} max={40} /> will be released.</p>{/if}
         {#if keyRow?.kind === 'jobId'}<p>The next add with this ID creates a new job.</p>{/if}

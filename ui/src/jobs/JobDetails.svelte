@@ -40,6 +40,7 @@
   const detail = new Detail<JobDetail>();
   const fetchJob = () => readJob(id);
   const whole = (part: JobPart) => (plain: boolean) => {
+    if (detail.value?.row.removed?.copy && part === 'data') return ask({ type: 'savedCopyData', id });
     const seq = detail.value?.row.removed?.seq;
     return seq && part === 'data' ? ask({ type: 'addData', seq, plain }) : ask({ type: 'jobData', id, part, plain });
   };
@@ -144,7 +145,9 @@
         <DrawerActions
           testid="jobs"
           actions={[RETRY_CHILD, ...JOB_ACTIONS]}
-          prefer={isEditing ? [] : ['retryChild', 'retry', 'promote', 'return', 'edit', 'replay', 'replayFlow']}
+          prefer={isEditing
+            ? []
+            : ['retryChild', 'retry', 'promote', 'return', 'edit', 'replay', 'replayFlow', 'bringBack']}
           {row}
           can={job.can}
           isHighlighted={row.state === 'active' ? hasLostWorker(row) : !!blocker?.id || !QUEUED.includes(row.state)}
@@ -184,10 +187,12 @@
             {/if}
           </Fold>
         {/if}
-        <Fold testid="jobs.logLines" label="Logs ({job.logs.length})">
-          <JobLogs logs={job.logs} />
-          {@render large('logs', 'Full log', 'the log')}
-        </Fold>
+        {#if !row.removed?.copy}
+          <Fold testid="jobs.logLines" label="Logs ({job.logs.length})">
+            <JobLogs logs={job.logs} />
+            {@render large('logs', 'Full log', 'the log')}
+          </Fold>
+        {/if}
         <Fold testid="jobs.details" label={row.key ? 'Options, key and times' : 'Options and times'}
           ><JobFacts {job} /></Fold
         >

@@ -11,6 +11,7 @@ import { ask, live } from '../lib/live.svelte';
 import { isBullMq } from '../lib/queueId';
 import { connectionState, exactlyOf, go, joinKey, plainId, route, setParams } from '../lib/route.svelte';
 import type { RowAction } from '../lib/rowActions.svelte';
+import { bringBack, replayLocally } from '../lib/savedJobs';
 import { connectedSystem } from '../lib/system';
 import { toasts } from '../lib/toasts.svelte';
 import { STATES } from '../lib/words';
@@ -159,9 +160,41 @@ const ACTIONS: RowAction<JobRow>[] = [
   removeFlowAction((row) => row.id),
 ];
 
-export const JOB_ACTIONS: RowAction<JobRow>[] = ACTIONS.map((action) =>
-  ON_REMOVED.includes(action.id) ? action : { ...action, hidden: (row) => !!row.removed || !!action.hidden?.(row) },
-);
+/** The only actions that a saved copy has. */
+const COPY_ACTIONS: RowAction<JobRow>[] = [
+  {
+    id: 'bringBack',
+    label: 'Bring back…',
+    icon: 'redo',
+    changes: true,
+    can: 'replay',
+    needs: 'replay',
+    hidden: (row) => !row.removed?.copy,
+    run: (row) => bringBack(jobKey(row)),
+  },
+  {
+    id: 'bringBackAll',
+    label: 'Bring back all removed with it…',
+    icon: 'redo',
+    changes: true,
+    needs: 'replay',
+    hidden: (row) => !row.removed?.copy,
+    run: (row) => row.removed?.copy && bringBack(row.removed.copy.change),
+  },
+  {
+    id: 'replayLocally',
+    label: 'Replay locally…',
+    icon: 'download',
+    hidden: (row) => !route.place.at || live.readOnly || (row.state === 'gone' && !row.removed),
+    run: (row) => replayLocally(jobKey(row)),
+  },
+];
+
+export const JOB_ACTIONS: RowAction<JobRow>[] = ACTIONS.flatMap((action) => {
+  const isMissing = ({ removed }: JobRow) => !!(ON_REMOVED.includes(action.id) ? removed?.copy : removed);
+  const limited = { ...action, hidden: (row: JobRow) => isMissing(row) || !!action.hidden?.(row) };
+  return action.id === 'code' ? [...COPY_ACTIONS, limited] : [limited];
+});
 
 /** "18 waiting, 3 delayed, 1 active". */
 export function byState(rows: JobRow[]): string {

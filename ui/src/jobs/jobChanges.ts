@@ -64,8 +64,7 @@ export const JOB_CHANGES: Record<JobChangeId, JobChange> = {
     danger: true,
     can: 'remove',
     title: (id) => `Remove job ${id}?`,
-    effect: ({ state }) =>
-      `The ${jobInState(state)} and its payload, result and logs will be deleted. This cannot be undone.`,
+    effect: ({ state }) => `The ${jobInState(state)} and its payload, result and logs will be deleted.`,
   },
 };
 

@@ -9,6 +9,8 @@ import { REASONS, STATES } from '../lib/words';
 /** Returns the word, icon and color for a job's state. */
 export function stateWord(row: JobRow): (typeof STATES)['active'] {
   const word = STATES[row.state];
+  if (row.removed?.copy?.isBroughtBack) return { ...STATES.waiting, icon: 'redo', text: 'Brought back' };
+  if (row.removed?.copy?.isConfirmed === false) return { ...word, icon: 'warn', color: 'warn', text: 'Unconfirmed' };
   if (row.removed && row.state === 'gone') return { ...STATES.waiting, icon: 'trash', text: 'Removed' };
   if (row.removed) return { ...word, text: `${capitalized(word.text)}, removed` };
   if (disconnectedAt(row) !== null) return { ...word, icon: 'warn', color: 'warn', text: 'Worker disconnected' };
@@ -47,6 +49,7 @@ function ago(at: number | null): string {
 /** Describes a job's state. Times in the text tick when it is used in a component. */
 export function summarize(row: JobRow): string {
   if (!row.removed) return describeState(row);
+  if (row.removed.copy) return `Onceover saved this copy${ago(row.removed.at)}, before it removed the job.`;
   if (row.removed.isLost) {
     const end = row.state === 'completed' ? describeState(row) : 'The outcome of this job is unknown.';
     return `${end} It was removed shortly before the broker stopped, and this part of its record was not saved.`;

@@ -30,5 +30,5 @@
   testid="replay.replace.dialog"
   run={replace}
 >
-  The job will be deleted, and the replay takes its place. This cannot be undone.
+  The job will be deleted, and the replay takes its place. Unless saved copies are off, the Removed tab keeps it.
 </ConfirmDialog>

@@ -8,6 +8,7 @@ import { showLeftAlone } from './leftAlone.svelte';
 import { actUnchecked, live, SWITCHED } from './live.svelte';
 import { allowChanges, mayChange, withPermission } from './places.svelte';
 import { currentTarget, goAt, LOCAL, type Target } from './route.svelte';
+import { bringBack } from './savedJobs';
 import { toasts, type ToastOffer } from './toasts.svelte';
 
 /** The results that the caller shows itself: all of them, a success, or one kind of refusal. */
@@ -27,7 +28,8 @@ export function perform(
 
 async function sendAndShow(request: ActionRequest, silent: Silent, target: Target): Promise<ActionResult | null> {
   try {
-    if (!(await mayChange(target))) return null;
+    const isLocal = request.type === 'replayLocally' || request.type === 'eraseSavedJobs';
+    if (!isLocal && !(await mayChange(target))) return null;
     const result = await actUnchecked(request, target);
     if (silent !== true && silent !== (result.ok ? 'ok' : result.code)) show(result, target);
     return result;
@@ -118,11 +120,13 @@ function copyBySelection(text: string): boolean {
 /** Shows a result. Its undo and links stay bound to `target`, even after a switch to another connection. */
 function show(result: ActionResult, target: Target): void {
   const text = resultText(result);
+  const offer = offerFor(result, target);
   // What undoes an action is always an action.
   const undo = result.undo as ActionRequest | null;
   if (undo) toasts.undoable(text, () => void said(performUndo(undo, target)), target);
-  else if (result.ok) toasts.done(text, offerFor(result, target), target);
-  else toasts.error(text, offerFor(result, target), target);
+  else if (result.ok && result.savedChange && offer) toasts.suggest(text, offer, target);
+  else if (result.ok) toasts.done(text, offer, target);
+  else toasts.error(text, offer, target);
 }
 
 /** Leaving a connection ends its write permission, but the change that was allowed there can still be undone. */
@@ -134,8 +138,13 @@ async function performUndo(undo: ActionRequest, target: Target): Promise<void> {
 function offerFor(result: ActionResult, target: Target): ToastOffer | null {
   const left = result.leftAlone;
   if (left.length > 0) return { label: 'Show', run: () => showLeftAlone(result.message, left) };
-  const { seq, jobId } = result;
+  const { seq, jobId, savedChange: change } = result;
   if (seq != null) return { label: 'View in Adds', run: () => goAt(target, 'adds', { open: String(seq) }) };
+  if (change) {
+    const run = () =>
+      target === currentTarget() ? bringBack(change) : goAt(target, 'jobs', { state: 'removed', change });
+    return { label: 'Bring back…', run };
+  }
   if (result.code !== 'keyTaken' || !jobId) return null;
   return { label: 'Show owner', run: () => goAt(target, 'jobs', { open: jobId }) };
 }

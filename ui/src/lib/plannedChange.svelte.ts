@@ -7,6 +7,10 @@ export interface PlannedChange {
   title: string;
   verb: string;
   danger: boolean;
+  /** Whether only this computer is changed, so that a connection can stay read-only. */
+  isLocal?: boolean;
+  /** Whether the preview can take many seconds. */
+  canBeSlow?: boolean;
   testid: string;
   /** Returns the preview, and the request that confirms it. */
   load: () => Promise<[ChangePreview, ActionRequest]>;

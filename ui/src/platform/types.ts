@@ -75,6 +75,12 @@ interface Reads {
   job: JobDetail;
   jobData: Text;
   jobRecord: JobDetail;
+  savedCopy: JobDetail;
+  savedCopyData: Text;
+  bringBackPreview: ChangePreview;
+  replayLocallyPreview: ChangePreview;
+  erasePreview: ChangePreview;
+  changeProgress: Text;
   jobsPreview: JobsPreview;
   removeFlowPreview: ChangePreview;
   replayAddsPreview: RecoveryPreview;

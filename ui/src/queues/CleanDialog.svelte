@@ -4,6 +4,7 @@
   import type { CleanPreview } from '../bindings/CleanPreview';
   import type { JobState } from '../bindings/JobState';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
+  import CopiesNote from '../components/CopiesNote.svelte';
   import Sentence from '../components/Sentence.svelte';
   import type { Choice } from '../controls/choice';
   import Segmented from '../controls/Segmented.svelte';
@@ -69,7 +70,6 @@
     </div>
     <p class="sub">
       Age is measured from when a job {jobState === 'completed' || jobState === 'failed' ? 'finished' : 'was added'}.
-      Deleted jobs cannot be recovered.
     </p>
     <hr />
     <div class="preview" role="status" data-testid="queues.clean.preview">
@@ -88,6 +88,8 @@
           {/if}
           <dt>Not affected:</dt>
           <dd><Sentence text={preview.value.kept} /></dd>
+          {#if preview.value.copies}<dt>Copies:</dt>
+            <dd><CopiesNote note={preview.value.copies} /></dd>{/if}
         </dl>
       {:else if error}<p class="bad"><Sentence text={error} /></p>
       {:else}<p>Counting…</p>{/if}

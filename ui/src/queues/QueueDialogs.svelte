@@ -2,6 +2,7 @@
 <script lang="ts">
   import type { JobsPreview } from '../bindings/JobsPreview';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
+  import CopiesNote from '../components/CopiesNote.svelte';
   import DeletedJobs from '../components/DeletedJobs.svelte';
   import Sentence from '../components/Sentence.svelte';
   import { Detail } from '../lib/detail.svelte';
@@ -43,6 +44,7 @@
 </script>
 
 {#snippet note()}
+  {#if planned?.copies}<p class="after"><CopiesNote note={planned.copies} /></p>{/if}
   {#if planned?.note}<p class="warn after"><Sentence text={planned.note} /></p>{/if}
   {#if planned?.sample.length}
     <p class="after">Jobs to be deleted:</p>

@@ -325,9 +325,9 @@
   testid="adds.clear"
   run={(send) => send({ type: 'clearLog' })}
 >
-  Deletes all logged decisions, the payloads stored for replay, the recorded runs and the records of removed jobs, also
-  from the database. Clients wait while its file is rewritten. Jobs, keys and backups are not changed, and BullMQ's
-  event stream keeps its results and errors.
+  Deletes all logged decisions, the payloads stored for replay, the recorded runs and the records and copies of removed
+  jobs, also from the database. Clients wait while its file is rewritten. Jobs, keys and backups are not changed, and
+  BullMQ's event stream keeps its results and errors.
 </ConfirmDialog>
 
 <style>

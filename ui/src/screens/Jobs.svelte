@@ -33,6 +33,7 @@
   import { Pager } from '../lib/pager.svelte';
   import { queueLabel } from '../lib/queueId';
   import { exactlyOf, plainId, route, setParams } from '../lib/route.svelte';
+  import { bringBack, eraseCopies } from '../lib/savedJobs';
   import { KEY_WIDTH_MAX, type Column } from '../lib/table';
   import { lineCount, monoWidth, textWidth } from '../lib/textWidth';
   import { REASONS } from '../lib/words';
@@ -155,6 +156,7 @@
   const params = $derived(route.place.params);
   const queue = $derived(params.queue ?? '');
   const isRemovedList = $derived(params.state === REMOVED);
+  const change = $derived(isRemovedList ? params.change : '');
   const jobState = $derived((isRemovedList ? '' : (params.state ?? '')) as JobState | '');
   /** The `sort` parameter's value for the order in which the server takes jobs. */
   const PROCESSING = 'processing';
@@ -170,7 +172,8 @@
       filter: listFilter(),
       exactly: exactlyOf(params),
       ...(isSorted && { sort: (params.sort || sortDefault) as JobsSort, reverse: params.rev === '1' }),
-      ...(supports('addLog') && { removed: isRemovedList ? 'only' : params.q ? 'append' : 'hide' }),
+      removed: isRemovedList ? 'only' : params.q ? 'append' : 'hide',
+      ...(change && { change }),
       after,
       limit: PAGE_ROWS,
     }),
@@ -223,6 +226,22 @@
   const wraps = (row: JobRow, width: number) => width > 0 && lineCount(row.error ?? '', width) > 1;
 </script>
 
+{#snippet copyButtons()}
+  {@const last = pager.last?.savedChange}
+  <!-- These buttons ignore a search, and do not fit beside the drawer. -->
+  {#if last && !live.readOnly && !(params.open || params.q || params.key || params.job)}
+    <button
+      class="btn"
+      type="button"
+      data-testid="jobs.eraseCopies"
+      onclick={() => eraseCopies(queue || null, change || null)}>Erase copies…</button
+    >
+    <button class="btn" type="button" data-testid="jobs.bringBackLast" onclick={() => bringBack(last)}>
+      <Icon name="redo" size={16} />{change ? 'Bring back all…' : 'Bring back last removal…'}
+    </button>
+  {/if}
+{/snippet}
+
 {#snippet retryAll()}
   {#if pager.rows.length > 0 && supports('changeJobs') && !live.readOnly}
     <button class="btn" type="button" data-testid="jobs.retryAll" onclick={() => askForMany('retry', matching())}>
@@ -235,7 +254,7 @@
   what="jobs"
   label="Jobs"
   {pager}
-  question="{queue} {params.key} {params.job} {clearSelection}"
+  question="{queue} {params.key} {params.job} {change} {clearSelection}"
   everyMs={400}
   {columns}
   placeholder="Filter by ID, name or error"
@@ -262,7 +281,7 @@
   describe={byState}
   {sortDefault}
   gap={unsorted ?? pager.last?.roughlySorted}
-  primary={jobState === 'failed' ? retryAll : undefined}
+  primary={jobState === 'failed' ? retryAll : isRemovedList ? copyButtons : undefined}
   toggle={{
     id: PROCESSING,
     label: 'Processing order',
@@ -273,6 +292,12 @@
 >
   {#snippet beside()}
     <OnlyThis what="jobs" />
+    {#if change}<button
+        class="btn"
+        type="button"
+        title="Show all removed jobs"
+        onclick={() => setParams({ change: '' })}>One change <Icon name="close" size={12} /></button
+      >{/if}
     {#if queue}
       <button
         class="btn"
@@ -345,7 +370,11 @@
     {/if}
   {/snippet}
   {#snippet nothing()}
-    {#if isRemovedList}<p>The add log has no removed jobs.</p>
+    {#if isRemovedList}<p>
+        {supports('addLog')
+          ? 'The add log has no removed jobs.'
+          : 'Unfinished and failed jobs that you remove with Onceover stay here for 7 days.'}
+      </p>
     {:else if jobState === ''}<p>Jobs appear here when clients add them.</p>
     {:else}
       {#if NOTHING[jobState]}<p><Sentence text={NOTHING[jobState] ?? ''} /></p>{/if}

@@ -1,5 +1,6 @@
 //! Handles the UI's requests to show and remove a flow.
 
+use crate::saved::text::forecast;
 use crate::ui::{Applied, RowSource, failed_change};
 use onceover_backend::{self as backend, Capability, Flow, Job, JobState, Plan, RemoveFlow, join_list};
 use onceover_views::api::result::{Outcome, done, not_found, refused};
@@ -43,9 +44,10 @@ pub async fn preview(source: &dyn RowSource, id: String) -> Result<ChangePreview
         let ids = first_names(plan.kept.iter().map(|job| job.id.as_str()));
         format!("{} that other work may need will be kept: {ids}.", plural(plan.kept.len() as u64, "job"))
     });
+    let copies = forecast(source.backend(), &*plan).await.map(|note| note.text).unwrap_or_default();
     Ok(ChangePreview {
         text: format!(
-            "{} in {} will be deleted, including payloads, results and logs: {}.{keys} This cannot be undone.",
+            "{} in {} will be deleted, including payloads, results and logs: {}.{keys} {copies} Copies cannot rebuild the flow.",
             plural(total as u64, "job"),
             queues_of(plan.jobs.iter()),
             join_list(states, "and")

@@ -1,6 +1,7 @@
 //! Handles the UI's requests to retry, promote, requeue and remove jobs.
 
 use crate::jobs::{self, CompletedJobs};
+use crate::saved::text::forecast;
 use crate::ui::{Applied, FoundJobs, RowSource, Snapshot, require_write_access};
 use crate::{Report, SkipReason};
 use onceover_backend::{Capability, ChangeJobs, Job, JobChange, Plan};
@@ -57,6 +58,7 @@ pub async fn preview(source: &dyn RowSource, action: Action, selection: JobSelec
     let has_hidden_queues = targets.len() > SAMPLE_ROWS && !targets.iter().all(is_shown);
     let queues = has_hidden_queues.then(|| format!("The jobs are in {}.", queues_of(targets.iter().copied())));
     Ok(JobsPreview {
+        copies: forecast(source.backend(), &*planned.plan).await,
         possible: targets.len() as u64,
         keys: source.count_owners(targets).await?,
         note: joined(more.into_iter().chain(queues).chain(jobs::notes(&planned.plan)).chain(planned.missing.clone())),
@@ -81,7 +83,18 @@ pub fn describe(source: &dyn RowSource, found: &FoundJobs) -> JobsPreview {
     let (Snapshot { revision, now }, mut counts) = (source.snapshot(), JobCounts::default());
     found.jobs.iter().for_each(|job| add_to_counts(&mut counts, backend_state_view(job.state), 1));
     let (total, sample) = (found.jobs.len() as u64, found.sample.clone());
-    JobsPreview { revision, now, total, counts, sample, possible: 0, keys: 0, note: None, plan: String::new() }
+    JobsPreview {
+        revision,
+        now,
+        total,
+        counts,
+        sample,
+        possible: 0,
+        keys: 0,
+        note: None,
+        copies: None,
+        plan: String::new(),
+    }
 }
 
 /// Applies an action to one job.

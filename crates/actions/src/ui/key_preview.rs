@@ -1,6 +1,7 @@
 //! Previews the release of keys.
 
-use crate::keys::{DeferredAdd, can_restore, check_release};
+use crate::keys::{DeferredAdd, can_restore, check_release, plan_release};
+use crate::saved::text::forecast;
 use crate::ui::details::{self, DetailSource};
 use crate::ui::{FoundKey, FoundKeys, RowSource, Snapshot};
 use onceover_backend::{Intent, JobState, Key, KeyKind, Verdict};
@@ -59,6 +60,9 @@ pub async fn preview(source: &dyn RowSource, selection: KeySelection) -> Result<
         )),
     };
 
+    let deferring: Vec<Key> = keys.iter().filter(|key| loses_deferred_add(key)).cloned().collect();
+    let copies = forecast(source.backend(), &plan_release(source.backend(), &deferring, DeferredAdd::Discard)).await;
+    let deferred_note = joined(deferred_note.into_iter().chain(copies.map(|note| note.text)));
     let more = has_more
         .then(|| format!("Too many keys match. This action applies to the first {}.", count(BULK_KEYS_MAX as u64)));
     let with_ids = keys.iter().filter(|key| key.has_blocking_job_id()).count() as u64;

@@ -1,5 +1,6 @@
 //! Handles the UI's requests to drain and obliterate a queue.
 
+use crate::saved::text::forecast;
 use crate::ui::queues::queue_gone;
 use crate::ui::{RowSource, Snapshot};
 use onceover_activity::Ending;
@@ -48,6 +49,7 @@ pub async fn preview(source: &dyn RowSource, action: Action, jobs: JobSelection)
     let sample = super::jobs::sample(source, first).await;
     let Snapshot { revision, now } = source.snapshot();
     Ok(JobsPreview {
+        copies: forecast(source.backend(), &*plan).await,
         revision,
         now,
         total: counts.all + plan.kept,
@@ -71,7 +73,7 @@ pub async fn apply(source: &dyn RowSource, action: Action, name: &str, plan_id: 
         Some(plan) => plan,
         None => source.backend().plan_purge(queue.name, purge_of(action)).await?,
     };
-    let Purged { jobs: Cleaned { removed, kept, skipped, error }, schedules, is_queue_deleted } =
+    let Purged { jobs: Cleaned { removed, kept, skipped, error, .. }, schedules, is_queue_deleted } =
         source.backend().purge(plan).await?;
     if is_queue_deleted {
         return Ok(done(obliterated_message(name)));

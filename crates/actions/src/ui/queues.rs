@@ -1,5 +1,6 @@
 //! Handles the UI's requests to pause, resume and clean a queue.
 
+use crate::saved::text::forecast;
 use crate::ui::{Applied, RowSource, failed_change};
 use crate::{ActionError, queues as actions};
 use onceover_activity::Ending;
@@ -90,9 +91,13 @@ pub async fn clean_preview(source: &dyn RowSource, request: CleanRequest) -> Res
         CleanPlan::Oldest(plan) => plan.targets.iter().take(SAMPLE_ROWS).map(|target| target.job.id.clone()).collect(),
         CleanPlan::All(plan) => plan.jobs.iter().take(SAMPLE_ROWS).map(|job| job.id.clone()).collect(),
     };
+    let copies = match &plan {
+        CleanPlan::Oldest(plan) => forecast(backend, &**plan).await,
+        CleanPlan::All(plan) => forecast(backend, &**plan).await,
+    };
     let preview = clean::describe(&request, now, states.to_vec(), (jobs as u64, !has_more), kept);
     let plan = source.plans().cleanups.insert(Subject::clean(&request), jobs, plan);
-    Ok(CleanPreview { revision: source.snapshot().revision, plan, job_ids, ..preview })
+    Ok(CleanPreview { revision: source.snapshot().revision, plan, job_ids, copies, ..preview })
 }
 
 fn cleanup(state: JobState, until: i64) -> Cleanup {

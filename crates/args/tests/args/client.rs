@@ -125,6 +125,7 @@ fn each_command_reads_its_own_flags() {
     };
     let jobs = JobsOptions {
         removed: false,
+        change: None,
         queue: None,
         states: vec![JobState::Failed],
         search: search("no stock"),

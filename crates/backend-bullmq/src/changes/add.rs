@@ -36,12 +36,23 @@ pub struct StoredJob<'a> {
     pub options: &'a str,
     /// The deduplication key, or empty if there is none.
     pub key: &'a str,
+    /// See [`AddRequest::due_at`].
+    pub due_at: Option<i64>,
+}
+
+impl StoredJob<'_> {
+    /// Returns the delay in milliseconds of a job that is added at `timestamp`.
+    pub fn delay(&self, options: &Json, timestamp: i64) -> f64 {
+        let remaining = self.due_at.map(|due_at| due_at.saturating_sub(timestamp).max(0) as f64);
+        remaining.or_else(|| loose_number(&options["delay"])).unwrap_or(0.0)
+    }
 }
 
 impl<'a> From<&'a AddRequest> for StoredJob<'a> {
-    fn from(AddRequest { job, options, .. }: &'a AddRequest) -> StoredJob<'a> {
+    fn from(AddRequest { job, options, due_at, .. }: &'a AddRequest) -> StoredJob<'a> {
         StoredJob {
             name: &job.name,
+            due_at: *due_at,
             data: &job.data,
             options: options.as_deref().unwrap_or("{}"),
             key: job.key.as_deref().unwrap_or_default(),
@@ -297,7 +308,7 @@ fn script_args<'a>(
         job.data.into(),
         job.options.into(),
         timestamp.to_string().into(),
-        loose_number(&options["delay"]).unwrap_or(0.0).to_string().into(),
+        job.delay(options, timestamp).to_string().into(),
         integer(&options["priority"]),
         if loose_flag(&options["lifo"]) { "RPUSH" } else { "LPUSH" }.into(),
         job.key.into(),

@@ -4,6 +4,7 @@ pub mod add;
 pub mod bull;
 pub mod change;
 pub mod control;
+pub mod copies;
 pub mod flow_removal;
 pub mod flow_replay;
 pub mod intent;

@@ -12,7 +12,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 /// Fields that together change whenever a job is added again, started, finished or retried.
-const VERSION: [&str; 4] = ["timestamp", "processedOn", "finishedOn", "atm"];
+pub const VERSION: [&str; 4] = ["timestamp", "processedOn", "finishedOn", "atm"];
 /// Fields that can change without changing the version.
 const MUTABLE: [&str; 2] = ["data", "progress"];
 /// The deduplication key is an identifier, so it is read regardless of its size.
@@ -39,6 +39,12 @@ pub struct Selection<'a> {
 /// The fields that exist in one hash.
 #[derive(Default)]
 pub struct Record(HashMap<&'static str, Content>);
+
+impl FromIterator<(&'static str, String)> for Record {
+    fn from_iter<I: IntoIterator<Item = (&'static str, String)>>(fields: I) -> Record {
+        Record(fields.into_iter().map(|(field, text)| (field, Content::Loaded(text))).collect())
+    }
+}
 
 impl Record {
     /// Returns whether the hash has none of the selected fields, usually because it does not exist.

@@ -31,6 +31,12 @@ impl Pin {
         self.accept(&response, address)
     }
 
+    pub fn known_ids(&self) -> Vec<String> {
+        let mut ids: Vec<String> = self.known.lock().iter().flatten().cloned().collect();
+        ids.sort();
+        ids
+    }
+
     pub fn request(&self, socket: &mut Socket) -> RedisResult<Value> {
         socket.req_command(&match self.mode {
             Mode::Single => cmd("INFO").arg("server").clone(),

@@ -16,7 +16,11 @@ pub async fn send(client: &Client, push: &Push) -> Result<AddResult, Error> {
         Some(id) => client.job_id(id, 0).await?.is_some(),
         None => false,
     };
-    let sent_at = client.now().await?;
+    // bunqueue takes the timestamp of an add, if it has one, as the creation time.
+    let sent_at = match fields["timestamp"].as_i64() {
+        Some(timestamp) => timestamp,
+        None => client.now().await?,
+    };
     let id = client.push(push).await?["id"].as_str().unwrap_or_default().to_owned();
     // The add has been applied, so a failed read must not become its result.
     let created_at = client.record(&id).await.ok().flatten().and_then(|record| record["createdAt"].as_f64());

@@ -239,6 +239,7 @@ fn put(
     let previous = index.map(|index| records[index].clone());
     let mut record = Record::new(&detected.url, detected.system);
     (record.environment, record.read_only) = (draft.environment, draft.read_only);
+    record.saves_jobs = draft.saves_jobs != Some(false);
     if let Some(previous) = &previous {
         (record.id, record.in_keychain) = (previous.id.clone(), previous.in_keychain);
         if previous.system == System::Bull && previous.address() == record.address() {

@@ -15,6 +15,7 @@ pub struct Record {
     pub name: String,
     pub environment: Environment,
     pub read_only: bool,
+    pub saves_jobs: bool,
     /// Has no secrets.
     url: ServerUrl,
     pub system: System,
@@ -29,6 +30,8 @@ struct Stored {
     name: String,
     environment: Environment,
     read_only: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    saves_jobs: Option<bool>,
     address: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     fingerprint: Option<String>,
@@ -44,6 +47,7 @@ impl Record {
             name: String::new(),
             environment: Environment::Production,
             read_only: true,
+            saves_jobs: true,
             url: url.clone().with_secrets(Secrets::default()),
             system: system_of(url, system),
             in_keychain: false,
@@ -68,6 +72,7 @@ impl Record {
             name: self.name.clone(),
             environment: self.environment,
             read_only: !self.opens_writable(),
+            saves_jobs: (!self.saves_jobs).then_some(false),
             address: self.address(),
             location: self.url.location_with_database(),
             label: self.system.name().to_owned(),
@@ -81,18 +86,28 @@ impl TryFrom<Stored> for Record {
     type Error = String;
 
     fn try_from(stored: Stored) -> Result<Record, String> {
-        let Stored { id, name, environment, read_only, address, fingerprint, system, in_keychain } = stored;
+        let Stored { id, name, environment, saves_jobs, read_only, address, fingerprint, system, in_keychain } = stored;
         let url = ServerUrl::parse(&address).map_err(|_| format!("the address of \"{name}\" is invalid"))?;
         let system = [System::Bull, System::Onceover].into_iter().find(|known| known.name() == system);
         let record = Record::new(&url.or_fingerprint(fingerprint.as_deref()), system);
-        Ok(Record { id, name, environment, read_only, in_keychain, ..record })
+        Ok(Record { id, name, environment, read_only, saves_jobs: saves_jobs != Some(false), in_keychain, ..record })
     }
 }
 
 impl From<Record> for Stored {
     fn from(record: Record) -> Stored {
-        let Record { id, name, environment, read_only, url, system, in_keychain } = record;
+        let Record { id, name, environment, saves_jobs, read_only, url, system, in_keychain } = record;
         let (address, fingerprint) = (url.to_string(), url.fingerprint().map(str::to_owned));
-        Stored { id, name, environment, read_only, address, fingerprint, system: system.name().to_owned(), in_keychain }
+        Stored {
+            id,
+            name,
+            environment,
+            read_only,
+            saves_jobs: (!saves_jobs).then_some(false),
+            address,
+            fingerprint,
+            system: system.name().to_owned(),
+            in_keychain,
+        }
     }
 }

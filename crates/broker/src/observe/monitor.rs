@@ -70,6 +70,14 @@ fn short_stats(core: &CoreView<'_>) -> Value {
     })
 }
 
+impl CoreView<'_> {
+    /// Returns the `serverId` that `Stats` reports.
+    #[must_use]
+    pub fn server_id(&self) -> String {
+        server_id(self)
+    }
+}
+
 /// Identifies the database file by its creation time, so that the ID survives a restart. Without one, identifies the process.
 fn server_id(core: &CoreView<'_>) -> String {
     static PROCESS: LazyLock<u64> = LazyLock::new(|| RandomState::new().hash_one(std::process::id()));

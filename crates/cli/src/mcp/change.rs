@@ -8,7 +8,9 @@ use crate::mcp::response::{self, Response, error_message};
 use onceover_actions::adds;
 use onceover_actions::jobs::{self, CompletedJobs};
 use onceover_actions::keys::{self, DeferredAdd};
+use onceover_actions::saved::text::forecast;
 use onceover_activity::{Change, Verb};
+use onceover_args::saved::SavedOptions;
 use onceover_backend::{Content, Job, JobChange, QueueName, Selection};
 use onceover_connect::{NamedQueue, ServerUrl};
 use onceover_views::text::visible;
@@ -48,6 +50,10 @@ pub struct ReplayArgs {
     id: Option<String>,
     /// The number of an entry in an Onceover broker's add log, from list_adds. This also replays a discarded duplicate.
     add: Option<u64>,
+    /// Instead of id or add: the ID of a removed job to bring back from its saved copy.
+    removed: Option<String>,
+    /// Instead of id or add: the ID of a change, to bring back all jobs that it removed.
+    change: Option<String>,
     /// A replacement payload, as JSON text or an object. Defaults to the original payload.
     data: Option<String>,
     #[serde(flatten)]
@@ -98,13 +104,21 @@ impl McpServer {
         annotations(destructive_hint = true)
     )]
     async fn replay_add(&self, Parameters(args): Parameters<ReplayArgs>) -> Response {
-        self.in_queue(&args.queue, |named| replay(named, &args)).await
+        if args.removed.is_none() && args.change.is_none() {
+            return self.in_queue(&args.queue, |named| replay(named, &args)).await.map(|text| self.with_receipt(text));
+        }
+        if args.id.is_some() || args.add.is_some() || args.data.is_some() {
+            return Err("removed and change cannot be combined with id, add or data.".to_owned());
+        }
+        let options =
+            SavedOptions { queue: Some(args.queue), id: args.removed, change: args.change, ..SavedOptions::default() };
+        self.bring_back(options, &args.guard).await
     }
 }
 
 impl McpServer {
     async fn change(&self, args: &ChangeArgs, change: JobChange, success: &str) -> Response {
-        self.in_queue(&args.queue, |named| change_job(named, args, change, success)).await
+        self.in_queue(&args.queue, |named| change_job(self, named, args, change, success)).await
     }
 }
 
@@ -170,7 +184,13 @@ async fn replay(named: NamedQueue, args: &ReplayArgs) -> Response {
     Ok(with_warnings(&report.message, warnings.twin.as_slice()))
 }
 
-async fn change_job(named: NamedQueue, args: &ChangeArgs, change: JobChange, success: &str) -> Response {
+async fn change_job(
+    server: &McpServer,
+    named: NamedQueue,
+    args: &ChangeArgs,
+    change: JobChange,
+    success: &str,
+) -> Response {
     let (job, verb) = (find(&named, &args.id, &args.guard).await?, jobs::past_tense(change));
     let (summary, target) = (summary(verb, &job, &job.data), version(verb, &job));
     let completed = if args.guard.state()?.is_some() { CompletedJobs::Retry } else { CompletedJobs::Skip };
@@ -178,12 +198,14 @@ async fn change_job(named: NamedQueue, args: &ChangeArgs, change: JobChange, suc
         .await
         .map_err(error_message)?;
     let warnings = jobs::notes(&plan);
+    let summary =
+        forecast(&named.backend, &*plan).await.map(|copies| format!("{summary}\n{}", copies.text)).unwrap_or(summary);
     // A plan without targets changes nothing, and reports why.
     if let Some(response) = args.guard.intercept(&summary, &target, &warnings).filter(|_| !plan.targets.is_empty()) {
         return response;
     }
     jobs::apply(&named.backend, plan, |_| true, |_, _| {}).await.into_result("job").map_err(error_message)?;
-    let mut response = with_warnings(success, &warnings);
+    let mut response = server.with_receipt(with_warnings(success, &warnings));
     if change == JobChange::Remove {
         let freed: Vec<&str> = job.key.as_deref().into_iter().chain([&*job.id]).collect();
         response += &replay_offer(&named, &job.queue, &freed, &job.id).await;
@@ -228,7 +250,10 @@ pub fn describe(tool: &str, arguments: &JsonObject) -> Change {
         "remove_job" => named(Verb::REMOVE, "job", "id"),
         "replay_add" => match arguments.get("add").and_then(|seq| seq.as_u64()) {
             Some(seq) => Change::replay_logged(text("queue"), seq),
-            None => Change::replay(text("queue"), text("id").unwrap_or_default()),
+            None => match text("removed").or(text("change")) {
+                Some(id) => Change::bring_back(text("queue")).with_target(id),
+                None => Change::replay(text("queue"), text("id").unwrap_or_default()),
+            },
         },
         _ => Change::named(Verb::new("tool", "Call", "Called"), "tool", tool).in_queue(text("queue")).confidential(),
     }

@@ -23,6 +23,10 @@ pub struct Guard {
 }
 
 impl Guard {
+    pub fn has_plan(&self) -> bool {
+        self.plan.is_some()
+    }
+
     pub fn state(&self) -> Result<Option<JobState>, String> {
         self.state.as_ref().map(|state| parse_expected_state("state", &state.trim().to_lowercase())).transpose()
     }

@@ -10,13 +10,17 @@ mod guard;
 mod read;
 mod relay;
 mod response;
+mod saved;
 mod size;
 mod suggest;
 
 use crate::mcp::guard::with_warnings;
 use crate::mcp::response::{Response, error_message};
 use crate::recorder::{Completion, Recorder};
+use onceover_actions::saved::server_key;
 use onceover_activity::Source;
+use onceover_activity::saved::{Archive, SavedJobs};
+use onceover_backend::saved::with_store;
 use onceover_backend::{Backend, Error, ErrorKind};
 use onceover_connect::{AllQueues, NamedQueue, ServerUrl};
 use onceover_terminal as terminal;
@@ -46,6 +50,8 @@ struct McpServer {
     backend: Arc<AllQueues>,
     /// Set for a call that may make changes.
     recorder: Option<Arc<Recorder>>,
+    /// Each call has its own.
+    archive: Arc<Archive>,
     address: ServerUrl,
     allows_changes: bool,
 }
@@ -72,6 +78,7 @@ struct Session {
     address_hint: Option<&'static str>,
     allows_changes: bool,
     tools: ToolRouter<McpServer>,
+    saved_jobs: SavedJobs,
     server: Mutex<Option<McpServer>>,
     /// The permission to make changes was given for the first server only.
     has_server_changed: AtomicBool,
@@ -98,20 +105,27 @@ impl Session {
             .insert(McpServer {
                 backend: Arc::new(backend),
                 recorder: None,
+                archive: Archive::new(&self.saved_jobs),
                 address: self.address.clone(),
                 allows_changes: self.allows_changes,
             })
             .clone())
     }
 
+    async fn connect_with(&self, archive: &Arc<Archive>) -> Result<McpServer, Error> {
+        let server = self.connect().await?;
+        archive.set_server(server_key(&self.address, server.backend.server_ids()));
+        Ok(McpServer { archive: Arc::clone(archive), ..server })
+    }
+
     /// Prepares the activity log's entry for a call, if it makes changes.
-    async fn recorder(&self, request: &CallToolRequestParams) -> Option<Recorder> {
+    async fn recorder(&self, request: &CallToolRequestParams, archive: &Arc<Archive>) -> Option<Recorder> {
         let tools = McpServer::change_tools();
         let (tool, given) = (tools.get(&request.name)?, request.arguments.clone().unwrap_or_default());
         let tool = self.tools.get(&request.name).unwrap_or(tool);
         let given = arguments::normalize(tool, given).ok().filter(|given| !change::is_preview(given))?;
         let change = change::describe(&request.name, &given);
-        Some(Recorder::new(Source::Mcp, &self.address, change).await)
+        Some(Recorder::new(Source::Mcp, &self.address, change, archive).await)
     }
 
     /// Runs a tool whose arguments are valid. Only a call that is recorded gets write access.
@@ -120,8 +134,9 @@ impl Session {
         request: CallToolRequestParams,
         context: RequestContext<RoleServer>,
         recorder: Option<Recorder>,
+        archive: &Arc<Archive>,
     ) -> Result<CallToolResponse, ErrorData> {
-        let server = match self.connect().await {
+        let server = match self.connect_with(archive).await {
             Ok(server) => server,
             Err(error) => {
                 recorder.inspect(|recorder| recorder.finish(Completion::Error(error.clone())));
@@ -134,7 +149,7 @@ impl Session {
                 return response;
             }
             // A read is safe to repeat on the new server.
-            return match self.connect().await {
+            return match self.connect_with(&Archive::new(&self.saved_jobs)).await {
                 Ok(server) => self.tools.call(ToolCallContext::new(&server, request, context)).await,
                 Err(error) => Ok(error_response(error.message)),
             };
@@ -171,7 +186,8 @@ impl ServerHandler for Session {
         mut request: CallToolRequestParams,
         context: RequestContext<RoleServer>,
     ) -> Result<CallToolResponse, ErrorData> {
-        let recorder = self.recorder(&request).await;
+        let archive = Archive::new(&self.saved_jobs);
+        let recorder = self.recorder(&request, &archive).await;
         let Some(tool) = self.tools.get(&request.name) else {
             recorder.inspect(Recorder::refuse_as_read_only);
             let needs_flag = McpServer::change_tools().has_route(&request.name);
@@ -181,7 +197,7 @@ impl ServerHandler for Session {
         let mut response = match arguments::normalize(tool, request.arguments.take().unwrap_or_default()) {
             Ok(arguments) => {
                 request.arguments = Some(arguments);
-                self.run(request, context, recorder).await?
+                with_store(archive.clone(), self.run(request, context, recorder, &archive)).await?
             }
             Err(message) => error_response(message),
         };
@@ -206,7 +222,12 @@ fn error_response(message: String) -> CallToolResponse {
 }
 
 /// Serves requests until the client disconnects.
-pub async fn serve(address: ServerUrl, address_hint: Option<&'static str>, allow_changes: bool) -> Result<u8, Error> {
+pub async fn serve(
+    address: ServerUrl,
+    address_hint: Option<&'static str>,
+    allow_changes: bool,
+    no_save: bool,
+) -> Result<u8, Error> {
     let mut tools = McpServer::read_tools();
     if allow_changes {
         tools += McpServer::change_tools();
@@ -219,6 +240,7 @@ pub async fn serve(address: ServerUrl, address_hint: Option<&'static str>, allow
         address_hint,
         allows_changes: allow_changes,
         tools,
+        saved_jobs: SavedJobs::from_env().turned_off(no_save),
         server: Mutex::default(),
         has_server_changed: false.into(),
     };

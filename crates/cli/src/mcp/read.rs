@@ -68,7 +68,7 @@ pub struct JobsArgs {
     /// Return only jobs with all of these words in their ID, name, key, error or payload. `"shop": 7` matches a payload field.
     #[serde(default)]
     words: String,
-    /// Return removed jobs instead. Only an Onceover broker keeps them.
+    /// Return removed jobs instead, from their saved copies or a broker's add log.
     #[serde(default)]
     removed: bool,
     /// Return only jobs that match this filter, such as `name:send error:*smtp* added:today`. Terms are words, field:value or -field:value.
@@ -198,7 +198,8 @@ impl McpServer {
             Some(matched) => format!("{}, {matched}", response::job(job)),
             None => response::job(job),
         };
-        list(matcher.list(&*self.backend, args.queue.as_deref(), query), args.range, |_: &Job| true, write).await
+        let jobs = matcher.list_any(&self.backend, &self.archive, args.queue.as_deref(), query, None).await;
+        list(jobs.map_err(error_message)?, args.range, |_: &Job| true, write).await
     }
 
     #[tool(
@@ -208,10 +209,11 @@ impl McpServer {
     )]
     async fn show_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
         if args.removed {
-            let jobs = self.backend.removed_job(&args.queue, &args.id).await.map_err(error_message)?;
-            return response::job_detail(
-                jobs.into_iter().next().ok_or("The add log has no removed job with this ID in this queue.")?,
-            );
+            let (jobs, notes) = crate::removed::find(&self.backend, &self.archive, &args.queue, &args.id)
+                .await
+                .map_err(error_message)?;
+            let job = jobs.into_iter().next().ok_or_else(|| crate::removed::not_found(&args.queue, &args.id))?;
+            return Ok(with_warnings(&response::job_detail(job)?, notes.as_slice()));
         }
         let (mut texts, hidden) = (Vec::new(), self.backend.hidden_note(Some(&args.queue)));
         let with_note = |text: String| with_warnings(&text, hidden.as_slice());

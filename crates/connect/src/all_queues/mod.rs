@@ -90,6 +90,11 @@ impl AllQueues {
         client.connection().execute(fields.into()).await.map(drop)
     }
 
+    /// See [`Guarded::server_ids`].
+    pub fn server_ids(&self) -> Vec<String> {
+        self.main.server_ids()
+    }
+
     pub fn has_server_changed(&self) -> bool {
         self.main.has_server_changed()
     }
@@ -180,7 +185,8 @@ impl AllQueues {
         Ok(NamedQueue { backend: self.backend(QueueSystem::split_local_id(&queue).0).await?, queue })
     }
 
-    async fn backend(&self, system: QueueSystem) -> Result<Guarded> {
+    /// Returns the backend for one part of a broker, or the only backend of another server.
+    pub async fn backend(&self, system: QueueSystem) -> Result<Guarded> {
         let (QueueSystem::BullMq { database }, Some(_)) = (system, &self.redis) else { return Ok(self.main.share()) };
         if !self.reaches_redis() {
             let message = self.hidden_note(None).unwrap_or_else(|| {

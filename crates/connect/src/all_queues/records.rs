@@ -28,7 +28,7 @@ impl AllQueues {
     }
 
     pub(super) fn broker(&self) -> Result<&Client> {
-        let message = "Only an Onceover broker keeps removed jobs. Give its address as HOST:PORT.";
+        let message = "Only an Onceover broker has records of jobs.";
         self.client
             .as_ref()
             .filter(|_| self.system() == System::Onceover)

@@ -100,16 +100,22 @@ impl ServerUrl {
 
     /// Returns whether both addresses lead to the same queues, regardless of the user, TLS and spelling.
     pub fn is_same_server(&self, other: &ServerUrl) -> bool {
-        let identity = |url: &ServerUrl| {
-            let location = match url.host_port() {
-                Some(at) => {
-                    HostPort { host: at.host.to_lowercase().replace("localhost", "127.0.0.1"), ..at }.to_string()
-                }
-                None => url.location(),
-            };
-            (url.protocol(), location, url.base_path().to_owned(), url.database.unwrap_or(0), url.master.clone())
+        self.normalized() == other.normalized()
+    }
+
+    /// Returns the server's address in one spelling and without credentials, and the database.
+    pub fn normalized(&self) -> (String, i64) {
+        let location = match self.host_port() {
+            Some(at) => HostPort { host: at.host.to_lowercase().replace("localhost", "127.0.0.1"), ..at }.to_string(),
+            None => self.location(),
         };
-        identity(self) == identity(other)
+        let scheme = match self.protocol() {
+            Protocol::Redis => "redis",
+            Protocol::Broker => "bunqueue",
+            Protocol::Http => "http",
+        };
+        let master = self.master.as_deref().unwrap_or_default();
+        (format!("{scheme}://{location}{}#{master}", self.base_path()), self.database.unwrap_or(0).into())
     }
 
     /// Returns the socket address of a broker's client port if it is on this machine.

@@ -6,7 +6,7 @@ use onceover_actions::queues::clean_change;
 use onceover_activity::{Change, Ending, Outcome, Verb, quoted};
 use onceover_connect::ServerUrl;
 use onceover_views::api::request::{
-    BrokerAction, ConnectionRequest, JobSelection, KeyRef, QueueAction, Request, WebhookVerb,
+    BrokerAction, ConnectionRequest, JobSelection, KeyRef, QueueAction, Request, SavedRequest, WebhookVerb,
 };
 use onceover_views::api::view::{Action, ApiError, ApiErrorCode, DataChoice, RefusalCode, Reply, SettingChange};
 use onceover_views::rows::values::split_qualified_id;
@@ -22,6 +22,17 @@ pub fn describe(request: &Request, is_remote: bool) -> Option<Change> {
         Request::QueueAction(action) => queue_action(action, is_remote),
         Request::BrokerAction(action) => broker_action(action),
         Request::Connection(request) => connection_request(request),
+        Request::Saved(SavedRequest::BringBack { id }) => Some(Change::bring_back(None).with_target(id)),
+        Request::Saved(SavedRequest::ReplayLocally { id }) => Some(Change::replay_locally(id)),
+        Request::Saved(SavedRequest::EraseSavedJobs { queue, .. }) => Some(Change::erase_saved(queue.as_deref())),
+        Request::Saved(
+            SavedRequest::SavedCopy { .. }
+            | SavedRequest::SavedCopyData { .. }
+            | SavedRequest::BringBackPreview { .. }
+            | SavedRequest::ReplayLocallyPreview { .. }
+            | SavedRequest::ErasePreview { .. }
+            | SavedRequest::ChangeProgress { .. },
+        ) => None,
     }
 }
 

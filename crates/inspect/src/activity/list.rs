@@ -1,12 +1,14 @@
 //! Lists and exports the entries of the activity log that a UI may see.
 
 use crate::adds::export::{csv_cell, format_timestamp};
+use onceover_actions::saved::text::released_keys;
 use onceover_activity::{ActivityLog, Entry, Server};
 use onceover_connect::ServerUrl;
 use onceover_engine::time::Timestamp;
 use onceover_views::api::request::{ActivityRequest, ExportFormat};
 use onceover_views::api::result::bad_request;
 use onceover_views::api::view::{ActivityPage, ActivityRow, ApiError, ApiErrorCode, ExportChunk, Reply};
+use onceover_views::text::plan::joined;
 use onceover_views::text::words::visible_sentence;
 use serde_json::json;
 use std::collections::HashMap;
@@ -92,6 +94,7 @@ fn select(
 }
 
 fn row(viewer: &Viewer<'_>, entry: Entry) -> ActivityRow {
+    let detail = joined(entry.detail.clone().into_iter().chain(released_keys(&entry)));
     ActivityRow {
         id: entry.seq.to_string(),
         at: entry.at,
@@ -103,7 +106,8 @@ fn row(viewer: &Viewer<'_>, entry: Entry) -> ActivityRow {
         queue: entry.queue,
         target: entry.target,
         outcome: entry.outcome,
-        detail: entry.detail.as_deref().map(visible_sentence),
+        detail: detail.as_deref().map(visible_sentence),
+        change: if viewer.is_read_only { None } else { entry.change },
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod add;
 pub mod adds;
+mod copies;
 mod detail_source;
 mod flows;
 mod job;
@@ -18,6 +19,7 @@ pub use row_source::CoreRows;
 
 use crate::query::core_access::read_core;
 use crate::query::{local_key, local_queue};
+use onceover_backend::saved::{CopyRead, JobCopy};
 use onceover_backend::{
     Add, AddEdits, AddRequest, AddResult, AddsMode, Backend, Capabilities, Capability, Error, ErrorKind, Failing,
     IdentityCheck, Job, JobAction, JobChange, JobDetail, JobLinks, JobsQuery, Key, ListedJob, LogSelection,
@@ -181,6 +183,26 @@ impl Backend for CoreBackend {
 
 #[async_trait]
 impl Writer for CoreBackend {
+    fn server_ids(&self) -> Vec<String> {
+        vec![self.0.data_id()]
+    }
+
+    async fn payload_sizes(&self, jobs: &[Job]) -> Result<Vec<Result<u64>>> {
+        copies::payload_sizes(&self.0, jobs).await
+    }
+
+    async fn read_copies(&self, jobs: &[Job]) -> Result<Vec<CopyRead>> {
+        copies::read_jobs(&self.0, jobs).await
+    }
+
+    async fn read_deferred_add(&self, owner: &Job) -> CopyRead {
+        copies::read_deferred_add(&self.0, owner).await
+    }
+
+    fn request_of_copy(&self, copy: &JobCopy, now: i64) -> Result<AddRequest> {
+        Ok(onceover_backend_bunqueue::Push::request_of_copy(copy, now))
+    }
+
     fn identity(&self) -> Arc<IdentityCheck> {
         Arc::default()
     }

@@ -177,8 +177,9 @@ fn facts<'a>(
     })
 }
 
-fn row(entry: &AddEntry, facts: &JobFacts<'_>) -> JobRow {
-    let key = facts.key.map(|key| JobKey {
+/// Describes the key of a job that no longer exists.
+pub fn former_key(key: &str) -> JobKey {
+    JobKey {
         key: key.to_owned(),
         held: false,
         holder_id: None,
@@ -186,12 +187,21 @@ fn row(entry: &AddEntry, facts: &JobFacts<'_>) -> JobRow {
         expires_at: None,
         strategy: None,
         absorbed: 0,
-    });
+    }
+}
+
+fn row(entry: &AddEntry, facts: &JobFacts<'_>) -> JobRow {
+    let key = facts.key.map(former_key);
     let runs = entry.record.iter().flat_map(|record| &record.runs);
     JobRow {
         custom_id: !matches!(&entry.add, LoggedAdd::Decided(record) if record.add.custom_id.is_none()),
         stalls: runs.filter(|run| run.outcome == RunOutcome::Stalled).count() as u32,
-        removed: entry.removed_at().map(|at| Removal { at, seq: entry.seq, is_lost: entry.is_lost().then_some(true) }),
+        removed: entry.removed_at().map(|at| Removal {
+            at,
+            copy: None,
+            seq: entry.seq,
+            is_lost: entry.is_lost().then_some(true),
+        }),
         ..facts.row(key)
     }
 }

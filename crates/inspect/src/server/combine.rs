@@ -4,7 +4,7 @@ use onceover_activity::{Ending, Outcome};
 use onceover_backend::QueueSystem;
 use onceover_views::api::bulk::BulkSummary;
 use onceover_views::api::request::{QueueAction, Request};
-use onceover_views::api::view::{ActionResult, JobCounts, JobsPreview, KeysPreview, Why, WhySearch};
+use onceover_views::api::view::{ActionResult, CopiesNote, JobCounts, JobsPreview, KeysPreview, Why, WhySearch};
 use onceover_views::query::limits::{SAMPLE_ROWS, SKIPPED_ROWS_MAX};
 use onceover_views::text::plan::joined;
 
@@ -46,6 +46,10 @@ pub fn jobs_previews(mut first: JobsPreview, second: JobsPreview) -> JobsPreview
     add_job_counts(&mut first.counts, second.counts);
     JobsPreview {
         total: first.total + second.total,
+        copies: first.copies.into_iter().chain(second.copies).reduce(|first, second| CopiesNote {
+            text: format!("{} In the other queues: {}", first.text, second.text),
+            is_warning: first.is_warning || second.is_warning,
+        }),
         possible: first.possible + second.possible,
         keys: first.keys + second.keys,
         sample: mix_samples(first.sample, second.sample),

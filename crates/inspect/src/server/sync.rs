@@ -252,7 +252,7 @@ impl LocalServer {
         let (address, password) = self.redis().internal_login().map_err(internal)?;
         let url = ServerUrl::parse(&format!("redis://{address}/{database}")).map_err(internal)?;
         let backend = onceover_connect::open_local(&url.or_password(Some(password.to_string()))).await?;
-        Ok(LocalReader::new(self.broker().clone(), database, backend))
+        Ok(LocalReader::new(self.broker().clone(), database, backend.in_local_database(database)))
     }
 }
 

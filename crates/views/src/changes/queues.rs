@@ -93,6 +93,7 @@ pub fn describe(
         _ => format!("{kept} This includes {} that {STILL_NEEDED}.", plural(needed, "old job")),
     };
     CleanPreview {
+        copies: None,
         job_ids: Vec::new(),
         revision: 0,
         plan: String::new(),

@@ -1,6 +1,7 @@
 //! Builds the drawer of a key or job ID.
 
-use crate::keys::{DeferredAdd, can_restore, removal_refusal, second_block};
+use crate::keys::{DeferredAdd, can_restore, plan_release, removal_refusal, second_block};
+use crate::saved::text::forecast;
 use crate::ui::details::{DetailSource, with_others};
 use crate::ui::key_preview::seen_ttl;
 use onceover_backend::{Add, Backend, BoxFuture, Capability, ErrorKind, JobState, Key, KeyKind, Queue, QueueStatus};
@@ -37,7 +38,14 @@ pub fn open(
     Box::pin(async move {
         let revision = source.snapshot().revision;
         let opened = source.read_key(&queue, &text, is_job_id).await?.ok_or_else(|| key_not_found(&text))?;
-        let release = release_preview(source, &opened);
+        let mut release = release_preview(source, &opened);
+        if opened.key.has_deferred_add {
+            let plan =
+                plan_release(source.backend(), std::slice::from_ref(&opened.key), DeferredAdd::DiscardIfOrphaned);
+            if let Some(copies) = forecast(source.backend(), &plan).await {
+                release.text += &format!(" {}", copies.text);
+            }
+        }
         let OpenedKey { key, mut row, .. } = opened;
         let (last_adds, adds): (Vec<AddRow>, Vec<Add>) = opened.adds.into_iter().unzip();
         if let Some(obstacle) = opened.queue.and_then(|queue| obstacle_alert(&key, &queue))

@@ -59,7 +59,7 @@ pub async fn add(
     let stored = with_timestamp(job.options, now).ok_or_else(foreign_options)?;
     let options: Json = stored.parse().unwrap_or_default();
     let id = requested_id(&options["jobId"]).unwrap_or_default();
-    let delay = loose_number(&options["delay"]).unwrap_or(0.0).max(0.0).to_string();
+    let delay = job.delay(&options, now).max(0.0).to_string();
     let priority = loose_number(&options["priority"]).unwrap_or(0.0).to_string();
     // Bull reads this flag in JavaScript.
     let is_lifo = loose_flag(&options["lifo"]) && options["lifo"] != 0 && options["lifo"] != "";

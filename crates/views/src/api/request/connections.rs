@@ -37,6 +37,10 @@ pub struct ConnectionDraft {
     pub environment: Environment,
     #[serde(default = "enabled")]
     pub read_only: bool,
+    /// Whether removed jobs are saved. True by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub saves_jobs: Option<bool>,
     #[serde(default)]
     pub use_keychain: bool,
     pub server: ServerFields,

@@ -1,6 +1,8 @@
 //! A request with its target, and how both are parsed from JSON.
 
-use super::{ActivityRequest, AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, QueueAction, QueueQuery};
+use super::{
+    ActivityRequest, AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, QueueAction, QueueQuery, SavedRequest,
+};
 use serde::de::{DeserializeOwned, Error};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Value, json};
@@ -34,6 +36,7 @@ pub enum Request {
     Connection(ConnectionRequest),
     App(AppRequest),
     Activity(ActivityRequest),
+    Saved(SavedRequest),
 }
 
 impl Envelope {
@@ -61,6 +64,7 @@ impl Request {
             .or_else(|| parse_group(name, value, Request::Connection))
             .or_else(|| parse_group(name, value, Request::App))
             .or_else(|| parse_group(name, value, Request::Activity))
+            .or_else(|| parse_group(name, value, Request::Saved))
             .or_else(|| parse_group(name, value, Request::BrokerQuery))
             .or_else(|| parse_group(name, value, Request::BrokerAction))
             .unwrap_or_else(|| Err(format!("type: unknown variant `{name}`")))

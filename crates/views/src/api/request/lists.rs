@@ -166,13 +166,16 @@ pub struct JobsQuery {
     pub reverse: bool,
     pub after: Option<String>,
     pub limit: u32,
-    /// Only the local broker has removed jobs.
+    /// Lists only the saved jobs that this change removed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub change: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub removed: Option<RemovedJobs>,
 }
 
-/// What a job list does with the removed jobs in the add log. It always counts them.
+/// What a job list does with the removed jobs in the add log and the saved copies. It always counts them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(rename_all = "camelCase")]

@@ -14,6 +14,7 @@ pub mod history;
 pub mod limits;
 pub mod lists;
 pub mod rules;
+mod saved;
 pub mod schedules;
 pub mod webhooks;
 
@@ -31,6 +32,7 @@ pub use lists::{
     KeysQuery, KeysSort, RemovedJobs, ReplayAdds, SeenTtl,
 };
 pub use rules::{RuleOptions, SetRule, WhatIfQuery};
+pub use saved::SavedRequest;
 pub use schedules::{ScheduleAct, ScheduleRef, ScheduleVerb, SchedulesQuery, SchedulesSort};
 pub use webhooks::{NewWebhook, WebhookAct, WebhookVerb};
 

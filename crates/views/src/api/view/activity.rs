@@ -38,4 +38,8 @@ pub struct ActivityRow {
     pub outcome: Outcome,
     /// Why the change was not made, or not completely.
     pub detail: Option<String>,
+    /// The ID under which the removed jobs were saved.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub change: Option<String>,
 }

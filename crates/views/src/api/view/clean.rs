@@ -26,6 +26,9 @@ pub struct CleanPreview {
     pub deleted: String,
     /// Describes what will be kept.
     pub kept: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub copies: Option<super::CopiesNote>,
 }
 
 /// Whether the jobs in a state can be cleaned.

@@ -38,10 +38,14 @@ pub struct JobsPage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub roughly_sorted: Option<String>,
-    /// The number of removed jobs that the add log has for the selected queue or for all queues, if the query asks for it.
+    /// The number of removed jobs for the selected queue or for all queues, if the query asks for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub removed: Option<u64>,
+    /// In a list of removed jobs, the last change that has saved one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub saved_change: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -135,6 +139,32 @@ pub struct Removal {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub is_lost: Option<bool>,
+    /// Set for a saved copy, whose `seq` is 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub copy: Option<SavedCopy>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct SavedCopy {
+    pub id: String,
+    /// The change that removed the job.
+    pub change: String,
+    /// Whether the server has confirmed the removal.
+    pub is_confirmed: bool,
+    pub is_brought_back: bool,
+}
+
+/// Says which of the jobs that a change deletes will be saved.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "camelCase")]
+pub struct CopiesNote {
+    pub text: String,
+    /// Whether some jobs cannot be saved.
+    pub is_warning: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -293,6 +323,9 @@ pub struct JobsPreview {
     pub sample: Vec<JobRow>,
     /// What the action does to other work, which jobs it skips, and whether more jobs match than it can change.
     pub note: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub copies: Option<CopiesNote>,
     /// Identifies these jobs in their current states. The confirmation sends it back.
     pub plan: String,
 }
@@ -304,7 +337,7 @@ pub struct JobsPreview {
 pub struct ChangePreview {
     /// What the change does.
     pub text: String,
-    /// The first of the jobs that it deletes.
+    /// The first of the jobs that it deletes or brings back.
     pub deleted: Vec<super::FlowJob>,
     pub deleted_total: u64,
     /// The work that it deletes or repeats.

@@ -49,8 +49,8 @@ pub use connections::{
 pub use flow::{FlowJob, FlowView, LifeSpan};
 pub use history::{DuplicatedKey, ErrorGroup, HistoryPoint, HistoryView, HotspotsView, SlowName};
 pub use jobs::{
-    BlockingJob, ChangePreview, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage, JobsPreview,
-    LogLine, NotLoaded, Removal, SearchMatch, TimeEntry,
+    BlockingJob, ChangePreview, CopiesNote, JobCounts, JobDetail, JobError, JobHolder, JobKey, JobRow, JobsPage,
+    JobsPreview, LogLine, NotLoaded, Removal, SavedCopy, SearchMatch, TimeEntry,
 };
 pub use keys::{
     KeyAlert, KeyAlertCode, KeyAlertGroup, KeyAlertsView, KeyCounts, KeyDetail, KeyGroup, KeyKind, KeyRow, KeyWorker,
@@ -207,6 +207,10 @@ pub struct ActionResult {
     pub undo: Option<Box<Request>>,
     /// The first 100 items that a bulk action skipped.
     pub left_alone: Vec<Skipped>,
+    /// The ID under which the action has saved the jobs that it deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub saved_change: Option<String>,
     /// What the activity log records, if `ok` and `left_alone` do not say enough.
     #[serde(skip)]
     pub ending: Option<onceover_backend::activity::Ending>,

@@ -62,6 +62,10 @@ pub struct SavedConnection {
     pub environment: Environment,
     /// Whether the connection opens read-only. Always true in production.
     pub read_only: bool,
+    /// Whether removed jobs are saved. True if absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub saves_jobs: Option<bool>,
     /// Identifies the connection in requests. Unique among saved connections.
     pub address: String,
     /// The host and port or the path of a Unix socket, with any database number.

@@ -103,8 +103,8 @@ fn is_due_later(key: &Key) -> bool {
 /// Describes the removal of a job that blocks adds with the same `noun`.
 pub fn removal_effect(owner: &Owner, noun: &str) -> String {
     let deleted = match owner.state.is_unfinished() {
-        true => "The job is deleted permanently and will not run.",
-        false => "The job and its logs are deleted permanently.",
+        true => "The job is deleted and will not run.",
+        false => "The job and its logs are deleted.",
     };
     format!("{deleted} The next add with this {noun} creates a job.")
 }

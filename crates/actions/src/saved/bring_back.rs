@@ -1,0 +1,376 @@
+//! Adds saved jobs again, each with an ordinary add plan. Payloads stay in the file until they are sent.
+
+use super::{Copies, storage, text};
+use crate::ActionError;
+use crate::adds::{self, AddReport, Warnings};
+use onceover_activity::saved::SavedJob;
+use onceover_backend::budget::BATCH_SIZE;
+use onceover_backend::saved::CopyStore;
+use onceover_backend::status::StatusReport;
+use onceover_backend::{
+    Add, AddEdits, AddJob, AddRequest, AddsMode, Backend, BoxFuture, Decision, Error, ErrorKind, Guarded, Job,
+    JobState, QueueName, Result,
+};
+use onceover_engine::model::key::{DecisionCode, Outcome};
+use onceover_views::query::limits::SAMPLE_ROWS;
+use onceover_views::text::decision::predicted_sentences;
+use onceover_views::text::words::{code, count, plural};
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+const REPLAYED: &str = "replayed";
+const SAMPLE_BYTES_MAX: usize = 1_000;
+const RESTORED: &str = "Payloads, options, order and due times are kept. Generated IDs, attempts, errors, progress and logs are not \
+    restored, and the jobs join the queue as new adds.";
+const KEY_WAS_FREE: &str =
+    "The job's key or ID has been free since the removal, so a later add may already have done the work.";
+
+/// The plan to bring back the selected copies.
+#[derive(Default)]
+pub struct BringBack {
+    steps: Vec<Step>,
+    /// The first jobs, with the start of their payloads.
+    pub sample: Vec<Job>,
+    /// Whether the copies may come from another server.
+    pub is_unverified: bool,
+    /// Whether a job was left out because it has been brought back before.
+    pub has_replayed: bool,
+    /// The prediction for the first job.
+    prediction: Option<String>,
+    skipped: Remarks,
+    warnings: Remarks,
+}
+
+struct Step {
+    number: i64,
+    replays: i64,
+    /// The versions of the work that the preview allows the add to delete.
+    losses: Vec<String>,
+    /// The job's add in a broker's log.
+    seq: Option<u64>,
+}
+
+/// For each kind of remark, the number of jobs, and the ID and sentences of the first.
+#[derive(Default)]
+struct Remarks(BTreeMap<&'static str, (u64, String, String)>);
+
+impl Remarks {
+    fn add(&mut self, kind: &'static str, saved: &SavedJob, text: impl Into<String>) {
+        self.0.entry(kind).or_insert_with(|| (0, code(&saved.copy.job.id), text.into())).0 += 1;
+    }
+
+    fn sentences(&self, prefix: &str) -> Vec<String> {
+        let describe = |(jobs, id, text): &(u64, String, String)| match jobs {
+            1 => format!("{prefix}Job {id}: {text}"),
+            _ => format!("{prefix}{} jobs, such as {id}: {text}", count(*jobs)),
+        };
+        self.0.values().map(describe).collect()
+    }
+}
+
+/// The time, number and status of a logged add.
+type Creator = (i64, u64, Option<Box<StatusReport>>);
+
+/// What planning has learned about one queue.
+#[derive(Default)]
+struct QueueFacts {
+    now: i64,
+    /// For each job ID in a broker's log, the adds that created such a job, newest first.
+    creators: HashMap<String, Vec<Creator>>,
+    planned_keys: HashSet<String>,
+    /// Whether the server has passed the checks of one add.
+    accepts_adds: bool,
+}
+
+impl QueueFacts {
+    async fn read(backend: &Guarded, queue: &QueueName) -> Result<QueueFacts> {
+        let mut facts = QueueFacts { now: backend.now().await?, ..QueueFacts::default() };
+        if !adds::has_add_log(backend) {
+            return Ok(facts);
+        }
+        let mut pages = backend.adds(Some(&backend.queue_of_copy(queue).to_string()), AddsMode::Past);
+        loop {
+            let page = match pages.next().await {
+                Ok(Some(page)) => page,
+                // The queue may no longer exist.
+                Ok(None) | Err(Error { kind: ErrorKind::InvalidInput, .. }) => return Ok(facts),
+                Err(error) => return Err(error),
+            };
+            for add in page.rows.into_iter().filter(|add| add.is_created()) {
+                if let (Some(seq), Some(job)) = (add.seq(), add.job) {
+                    facts.creators.entry(job).or_default().push((add.at, seq, add.trace.status));
+                }
+            }
+        }
+    }
+}
+
+/// Links a request to its original add, so that a recovery does not send that one too.
+fn linked(request: AddRequest, seq: Option<u64>) -> AddRequest {
+    AddRequest { seq, status: seq.map(|_| Box::default()), ..request }
+}
+
+fn creates_work(plan: &AddJob) -> bool {
+    let decision = plan.prediction.decision;
+    decision.outcome() == Outcome::Created || matches!(decision, DecisionCode::NextHeld | DecisionCode::NextUpdated)
+}
+
+/// Returns whether an error concerns only one add.
+fn is_rejection(error: &Error) -> bool {
+    matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::TooLarge)
+}
+
+impl BringBack {
+    /// Changes nothing. `repeats` includes the jobs that have been brought back before.
+    pub fn plan(copies: &Copies, repeats: bool) -> BoxFuture<'_, Result<BringBack>> {
+        Box::pin(async move {
+            let mut plan = BringBack::default();
+            let mut queues: HashMap<QueueName, QueueFacts> = HashMap::new();
+            for (index, number) in
+                copies.archive.replay_order(&copies.selection).map_err(storage)?.into_iter().enumerate()
+            {
+                let Some(saved) = copies.get(number)? else { continue };
+                let queue = &saved.copy.job.queue;
+                let backend = copies.backend(queue)?;
+                let mut facts = match queues.remove(queue) {
+                    Some(facts) => facts,
+                    None => QueueFacts::read(backend, queue).await?,
+                };
+                // Most jobs need no request, so this one also lets other tasks run.
+                if index % BATCH_SIZE == BATCH_SIZE - 1 {
+                    facts.now = backend.now().await?;
+                }
+                match plan.plan_job(backend, &saved, &mut facts, repeats).await {
+                    Err(error) if is_rejection(&error) => plan.skipped.add("rejected", &saved, error.message),
+                    planned => planned?,
+                }
+                queues.insert(queue.clone(), facts);
+            }
+            Ok(plan)
+        })
+    }
+
+    async fn plan_job(
+        &mut self,
+        backend: &Guarded,
+        saved: &SavedJob,
+        facts: &mut QueueFacts,
+        repeats: bool,
+    ) -> Result<()> {
+        let job = &saved.copy.job;
+        if let Some(tie) = saved.copy.tie {
+            self.skipped.add(tie.into(), saved, text::tie_refusal(tie));
+            return Ok(());
+        }
+        let creator =
+            facts.creators.get(&job.id).and_then(|adds| adds.iter().find(|(at, ..)| Some(*at) <= job.removed_at));
+        let status = match creator {
+            // The local engine's lists leave out the status.
+            Some((_, seq, None)) => {
+                let add = Add::new(backend.queue_of_copy(&job.queue), 0, seq.to_string(), Decision::Unknown);
+                backend.load_add(&add).await?.and_then(|add| add.trace.status)
+            }
+            other => other.and_then(|(.., status)| status.clone()),
+        };
+        let logged_replay = status.and_then(|status| status.replay);
+        let replayed =
+            text::replayed(saved).or(logged_replay.map(|seq| format!("Add #{seq} has already replayed the job.")));
+        if let (Some(replayed), false) = (&replayed, repeats) {
+            self.has_replayed = true;
+            self.skipped.add(
+                if saved.replayed_as.is_some() || logged_replay.is_some() { REPLAYED } else { "sent" },
+                saved,
+                replayed,
+            );
+            return Ok(());
+        }
+        let mut step =
+            Step { number: saved.number, replays: saved.replays, losses: Vec::new(), seq: creator.map(|add| add.1) };
+        let request = linked(backend.request_of_copy(&saved.copy, facts.now)?, step.seq);
+        let can_be_duplicate = job.key.is_some() || request.job.id.is_some();
+        if can_be_duplicate || !facts.accepts_adds {
+            let plan = backend.plan_request(&request, &AddEdits::default()).await?;
+            if !self.accept(backend, saved, &plan, facts).await? {
+                return Ok(());
+            }
+            step.losses = plan.prediction.loss_versions();
+        }
+        let was_running = "The job was active, so its worker may have finished the work.";
+        let doubts = [
+            (can_be_duplicate, KEY_WAS_FREE),
+            (!saved.is_confirmed, text::UNCONFIRMED),
+            (!saved.is_verified, text::UNVERIFIED),
+            (job.state == JobState::Active, was_running),
+        ];
+        for (_, doubt) in doubts.into_iter().filter(|(applies, _)| *applies) {
+            self.warnings.add(doubt, saved, doubt);
+        }
+        if job.state == JobState::Failed {
+            self.warnings.add("failed", saved, "A failed job comes back as a waiting job, and runs again.");
+        }
+        if let Some(replayed) = replayed {
+            self.warnings.add(REPLAYED, saved, replayed + " Its work may run twice.");
+        }
+        self.is_unverified |= !saved.is_verified;
+        if self.sample.len() < SAMPLE_ROWS {
+            self.sample.push(Job { removed_at: None, ..job.clone().truncated(SAMPLE_BYTES_MAX) });
+        }
+        self.steps.push(step);
+        Ok(())
+    }
+
+    /// Records an add's prediction, and returns whether to send it. A duplicate is not sent, because it could extend a TTL.
+    async fn accept(
+        &mut self,
+        backend: &Guarded,
+        saved: &SavedJob,
+        plan: &AddJob,
+        facts: &mut QueueFacts,
+    ) -> Result<bool> {
+        if !creates_work(plan) {
+            self.skipped.add("duplicate", saved, predicted_sentences(&plan.prediction));
+            return Ok(false);
+        }
+        if let Some(key) = &plan.prediction.add.key
+            && !facts.planned_keys.insert(key.clone())
+        {
+            self.skipped.add(
+                "same key",
+                saved,
+                "An earlier job has the same key. Bring this one back once the key is free.",
+            );
+            return Ok(false);
+        }
+        facts.accepts_adds = true;
+        self.prediction.get_or_insert_with(|| predicted_sentences(&plan.prediction));
+        // The search for a twin reads the queue, so only the first job gets one.
+        if self.steps.is_empty() || !plan.prediction.losses.is_empty() {
+            let warnings = Warnings::read(backend, plan, true).await?.all();
+            if !warnings.is_empty() {
+                self.warnings.add(
+                    if plan.prediction.losses.is_empty() { "twin" } else { "loss" },
+                    saved,
+                    warnings.join(" "),
+                );
+            }
+        }
+        Ok(true)
+    }
+
+    /// Returns the number of adds.
+    pub fn total(&self) -> u64 {
+        self.steps.len() as u64
+    }
+
+    pub fn summary(&self) -> String {
+        match (&self.prediction, self.total()) {
+            (_, 0) if self.skipped.0.is_empty() => "No saved jobs were found. Check the queue and the ID. The copies may also have been erased, or have expired after 7 days.".to_owned(),
+            (_, 0) => "No job can be brought back.".to_owned(),
+            (Some(prediction), 1) => format!("{prediction} {RESTORED}"),
+            (_, jobs) => format!("{} will be added again. {RESTORED}", plural(jobs, "job")),
+        }
+    }
+
+    /// Counts the skipped jobs, except those that are known to be back already.
+    pub fn left_out(&self) -> u64 {
+        self.skipped.0.iter().filter(|(kind, _)| **kind != REPLAYED).map(|(_, (jobs, ..))| jobs).sum()
+    }
+
+    pub fn warnings(&self) -> Vec<String> {
+        [self.skipped.sentences("Skipped: "), self.warnings.sentences("")].concat()
+    }
+
+    /// Identifies the adds and what they delete.
+    pub fn version(&self) -> Vec<(i64, i64, &[String])> {
+        self.steps.iter().map(|step| (step.number, step.replays, &step.losses[..])).collect()
+    }
+
+    /// Sends the adds in order, and stops at the first error. Planning again then continues with the remaining jobs.
+    pub fn apply<'a>(
+        self,
+        copies: &'a Copies,
+        on_added: &'a (dyn Fn(&Job, &AddReport) + Sync),
+    ) -> BoxFuture<'a, Progress> {
+        Box::pin(async move {
+            let mut progress = Progress { left_out: self.left_out(), ..Progress::default() };
+            for step in &self.steps {
+                match send(copies, step).await {
+                    Ok((job, report)) => {
+                        progress.added += 1;
+                        copies.archive.record_progress(1);
+                        on_added(&job, &report);
+                        progress.last_message = report.message;
+                    }
+                    Err(ActionError::Refused(reason)) => {
+                        progress.skipped += 1;
+                        progress.reason.get_or_insert(reason);
+                    }
+                    Err(ActionError::Unknown(message)) => {
+                        progress.error = Some(Error::new(ErrorKind::Unconfirmed, message))
+                    }
+                    Err(ActionError::Backend(error)) => progress.error = Some(error),
+                }
+                if progress.error.is_some() {
+                    break;
+                }
+            }
+            progress
+        })
+    }
+}
+
+async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionError> {
+    let refused = |reason: &str| ActionError::Refused(reason.to_owned());
+    let saved = copies.get(step.number)?.ok_or_else(|| refused("A copy was erased after the preview."))?;
+    let backend = copies.backend(&saved.copy.job.queue)?;
+    let now = if saved.copy.job.runs_at.is_some() { backend.now().await? } else { 0 };
+    let request = linked(backend.request_of_copy(&saved.copy, now)?, step.seq);
+    let plan = backend.plan_request(&request, &AddEdits::default()).await?;
+    if !creates_work(&plan) || plan.prediction.loss_versions().iter().any(|loss| !step.losses.contains(loss)) {
+        return Err(refused("Another job took the key or ID after the preview."));
+    }
+    if !copies.archive.claim(step.number, step.replays).map_err(storage)? {
+        return Err(refused("Another command or window has brought the job back since the preview."));
+    }
+    let sent = match adds::send(backend, plan).await {
+        // The claim remains, so that the job is not added twice.
+        Err(unknown @ ActionError::Unknown(_)) => return Err(unknown),
+        Ok(report) if !(report.is_created || report.is_deferred || report.result.decision == Decision::Unknown) => {
+            Err(refused(&report.message))
+        }
+        sent => sent,
+    };
+    // After an error here, the copy says that its add was not confirmed.
+    let _ = copies.archive.finish_claim(step.number, sent.as_ref().ok().map(|report| &*report.result.job));
+    Ok((saved.copy.job, sent?))
+}
+
+/// The result of bringing jobs back.
+#[derive(Default)]
+pub struct Progress {
+    pub added: u64,
+    /// The planned jobs that were not added.
+    pub skipped: u64,
+    /// See [`BringBack::left_out`].
+    pub left_out: u64,
+    pub error: Option<Error>,
+    /// Why the first job was skipped.
+    reason: Option<String>,
+    last_message: String,
+}
+
+impl Progress {
+    /// Leaves out the error.
+    pub fn message(&self) -> String {
+        let mut message = format!("Brought back {}.", plural(self.added, "job"));
+        if self.added == 1 {
+            message += &format!(" {}", self.last_message);
+        }
+        if self.left_out > 0 {
+            message += &format!(" The preview left out {}.", plural(self.left_out, "job"));
+        }
+        if let Some(reason) = &self.reason {
+            message += &format!(" Skipped {}. {reason}", plural(self.skipped, "job"));
+        }
+        message
+    }
+}

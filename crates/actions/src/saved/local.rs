@@ -1,0 +1,59 @@
+//! Sends a job from a connection to the local broker, to reproduce its failure.
+
+use crate::adds::Warnings;
+use onceover_backend::saved::JobCopy;
+use onceover_backend::{
+    AddEdits, AddJob, Backend, BoxFuture, Error, ErrorKind, Guarded, Plan, QueueIdentity, QueueName, QueueSystem,
+    Result,
+};
+use onceover_engine::model::key::DecisionCode;
+use onceover_views::text::decision::predicted_sentences;
+use onceover_views::text::words::code;
+
+const REAL_DATA: &str = "A local worker will act on real data, and may send real messages or payments. The payload is stored in the local broker.";
+
+/// Returns the local broker's queue with the same name, library and prefix. Redis clients use database 0 by default.
+pub fn local_queue(queue: &QueueName) -> QueueName {
+    let queue = if queue.prefix.is_some() { queue.clone() } else { QueueIdentity::parse(&queue.name).name };
+    let system = if queue.prefix.is_some() { QueueSystem::BullMq { database: 0 } } else { QueueSystem::Bunqueue };
+    QueueName { prefix: None, name: system.local_id(queue.id()).into_owned() }
+}
+
+pub struct LocalReplay {
+    pub plan: Plan<AddJob>,
+    pub summary: String,
+    pub warnings: Vec<String>,
+}
+
+impl LocalReplay {
+    /// `local` must have the copy's [`local_queue`].
+    pub fn plan(local: &Guarded, mut copy: JobCopy) -> BoxFuture<'_, Result<LocalReplay>> {
+        Box::pin(async move {
+            copy.job.queue = local_queue(&copy.job.queue);
+            copy.job.runs_at = None;
+            copy.job.added_at = None;
+            let request = local.request_of_copy(&copy, local.now().await?)?;
+            let plan = local.plan_request(&request, &AddEdits::default()).await?;
+            // Sending it would only make the ID look stuck.
+            if plan.prediction.decision == DecisionCode::ExistingJobId {
+                let message = format!(
+                    "The local broker already has job {} in {}. To run it again, retry or remove it there.",
+                    code(&copy.job.id),
+                    code(&copy.job.queue.name)
+                );
+                return Err(Error::new(ErrorKind::Forbidden, message));
+            }
+            let without = copy.tie.map(|tie| format!(" or its {tie}")).unwrap_or_default();
+            let summary = format!(
+                "Job {} is sent to {} on the local broker with the same payload and options, without a delay{without}. {} \
+                 The original server is not changed.",
+                code(&copy.job.id),
+                code(&copy.job.queue.name),
+                predicted_sentences(&plan.prediction)
+            );
+            let mut warnings = vec![REAL_DATA.to_owned()];
+            warnings.extend(Warnings::read(local, &plan, true).await?.all());
+            Ok(LocalReplay { plan, summary, warnings })
+        })
+    }
+}

@@ -1,0 +1,112 @@
+//! Finds the saved copies of removed jobs, and adds them again (docs/removed-jobs.md).
+
+mod bring_back;
+mod local;
+pub mod text;
+
+pub use bring_back::{BringBack, Progress};
+pub use local::{LocalReplay, local_queue};
+
+use onceover_activity::saved::{Archive, SavedJob, Selection, ServerKey};
+use onceover_backend::{BoxFuture, Error, ErrorKind, Guarded, JobDetail, QueueName, QueueSystem, Result};
+use onceover_connect::ServerUrl;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Converts an error of the file.
+pub fn storage(message: String) -> Error {
+    Error::new(ErrorKind::Other, message)
+}
+
+pub fn server_key(url: &ServerUrl, ids: Vec<String>) -> ServerKey {
+    let (address, database) = url.normalized();
+    ServerKey { address, database, ids }
+}
+
+/// Returns the part of a broker that has a copy's queue. On other servers, that is the default.
+pub fn system_of(queue: &QueueName) -> QueueSystem {
+    if queue.prefix.is_some() { QueueSystem::default() } else { QueueSystem::split_local_id(&queue.name).0 }
+}
+
+/// Selects a server's copies in the queues that a typed name can mean, or in all queues.
+pub fn select(archive: &Archive, typed: Option<&str>) -> Result<Selection> {
+    let mut queues = archive.queues().map_err(storage)?;
+    if let Some(typed) = typed {
+        queues.retain(|queue| queue.name.match_name(typed).is_some() || QueueSystem::selects(typed, &queue.name.id()));
+    }
+    Ok(Selection { queues, ..Selection::default() })
+}
+
+/// Selected copies, with the backends that have their queues.
+pub struct Copies {
+    pub archive: Arc<Archive>,
+    pub selection: Selection,
+    pub backends: BTreeMap<QueueSystem, Guarded>,
+}
+
+impl Copies {
+    fn backend(&self, queue: &QueueName) -> Result<&Guarded> {
+        let unreachable = || Error::new(ErrorKind::Forbidden, format!("This connection cannot reach queue {queue}."));
+        self.backends.get(&system_of(queue)).ok_or_else(unreachable)
+    }
+
+    /// Asks the server about the removals without a known outcome. A job that cannot be checked stays listed as unconfirmed.
+    pub fn check_unsettled(&self) -> BoxFuture<'_, Result<()>> {
+        Box::pin(async move {
+            let mut before = i64::MAX;
+            loop {
+                let page = self.archive.unsettled(&self.selection, before).map_err(storage)?;
+                let Some(last) = page.last() else { return Ok(()) };
+                before = last.number;
+                for job in &page {
+                    let Ok(backend) = self.backend(&job.copy.job.queue) else { continue };
+                    match backend.still_has(&job.copy).await {
+                        // Another server would not have the job either.
+                        Ok(false) if !job.is_verified => {}
+                        Ok(is_present) => {
+                            self.archive.record_check(&self.selection, job, is_present).map_err(storage)?
+                        }
+                        Err(error) if error.kind == ErrorKind::Unreachable => return Err(error),
+                        Err(_) => {}
+                    }
+                }
+            }
+        })
+    }
+
+    /// See [`Archive::page`].
+    pub fn page(&self, before: i64) -> Result<Vec<SavedJob>> {
+        self.archive.page(&self.selection, before).map_err(storage)
+    }
+
+    pub fn newest(&self) -> Result<Option<SavedJob>> {
+        Ok(self.page(i64::MAX)?.into_iter().next())
+    }
+
+    fn get(&self, number: i64) -> Result<Option<SavedJob>> {
+        let selection = Selection { number: Some(number), ..self.selection.clone() };
+        Ok(self.archive.page(&selection, i64::MAX).map_err(storage)?.pop())
+    }
+}
+
+pub fn detail(saved: &SavedJob) -> JobDetail {
+    JobDetail {
+        job: saved.row(),
+        options: saved.copy.options.as_str().into(),
+        result: None,
+        progress: None,
+        worker: None,
+        is_locked: false,
+        stalls: None,
+        errors: Vec::new(),
+        logs: Vec::new(),
+        logs_total: 0,
+        parent: None,
+        children: Vec::new(),
+        has_more_children: false,
+        may_fail: false,
+        runs: Vec::new(),
+        omitted_runs: 0,
+        edits: Vec::new(),
+    }
+}

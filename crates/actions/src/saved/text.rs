@@ -1,0 +1,73 @@
+//! What previews, results and lists say about saved copies.
+
+use onceover_activity::Entry;
+use onceover_activity::saved::{Receipt, SavedJob};
+use onceover_backend::saved::Tie;
+use onceover_backend::{Deletions, Guarded};
+use onceover_views::api::view::CopiesNote;
+use onceover_views::text::key::millis;
+use onceover_views::text::plan::joined;
+use onceover_views::text::words::{code, count, duration, plural};
+
+pub const UNVERIFIED: &str = "Cannot confirm that the copy comes from this server. The server may have restarted, or its address may now lead to another one.";
+pub const UNCONFIRMED: &str = "The server did not confirm the removal, so a worker may have run the job instead.";
+/// The released keys that a list of activity entries describes.
+const SHOWN_KEYS_MAX: usize = 3;
+
+/// Says what a plan will save. Returns `None` if it deletes no job.
+pub async fn forecast(backend: &Guarded, plan: &dyn Deletions) -> Option<CopiesNote> {
+    let forecast = backend.forecast_copies(plan).await;
+    let mut sentences = Vec::new();
+    match (&forecast.cause, forecast.unsaved) {
+        (_, 0) => {}
+        (Some(cause), jobs) => sentences.push(format!("{} cannot be saved. {cause}", plural(jobs, "job"))),
+        (None, _) => sentences.push("Saved copies are turned off, so none is made.".to_owned()),
+    }
+    match (forecast.retention, forecast.saved) {
+        (None, _) | (_, 0) => {}
+        (Some(period), 1) if forecast.unsaved + forecast.completed == 0 => {
+            sentences.push(format!("A copy is saved {period}."))
+        }
+        (Some(period), jobs) => sentences.push(format!("A copy of {} is saved {period}.", plural(jobs, "job"))),
+    }
+    if forecast.completed > 0 {
+        sentences.push("Completed jobs are not saved.".to_owned());
+    }
+    Some(CopiesNote { text: joined(sentences)?, is_warning: forecast.cause.is_some() })
+}
+
+pub fn unsaved_warning(receipt: &Receipt) -> Option<String> {
+    Some(format!("No copy was saved of {}. {}", plural(receipt.unsaved, "removed job"), receipt.cause.as_ref()?))
+}
+
+pub fn tie_refusal(tie: Tie) -> String {
+    format!(
+        "The job belonged to a {tie}, so it cannot be added again on its own. Its payload can still be read and copied."
+    )
+}
+
+pub(super) fn replayed(saved: &SavedJob) -> Option<String> {
+    match (&saved.replayed_as, saved.replays) {
+        (_, 0) => None,
+        (Some(job), _) => Some(format!("The job was already brought back as job {}.", code(job))),
+        (None, _) => Some("The job may already have been brought back, but that add was not confirmed.".to_owned()),
+    }
+}
+
+/// Returns what a user must know about a copy, beyond its job.
+pub fn notes(saved: &SavedJob) -> Option<String> {
+    let facts = [
+        (saved.copy.is_deferred_add, "This deferred add had not become a job yet."),
+        (!saved.is_confirmed, UNCONFIRMED),
+        (!saved.is_verified, UNVERIFIED),
+    ];
+    let facts = facts.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned());
+    joined(facts.chain(replayed(saved)).chain(saved.copy.tie.map(tie_refusal)))
+}
+
+/// Describes the owners and TTLs of the keys that an entry of the activity log has released.
+pub fn released_keys(entry: &Entry) -> Option<String> {
+    let shown = entry.released.iter().take(SHOWN_KEYS_MAX).map(|key| key.describe(|ttl| duration(millis(ttl))));
+    let more = entry.released.len().saturating_sub(SHOWN_KEYS_MAX) as u64;
+    joined(shown.chain((more > 0).then(|| format!("The entry's JSON has {} more.", count(more)))))
+}

@@ -1,0 +1,230 @@
+//! Saves the copies of one change, and remembers what it has saved.
+
+use super::database::Fallible;
+use super::{SavedJobs, ServerKey};
+use crate::change::{quoted, shortened};
+use onceover_backend::saved::{CopyStore, Fate, JobCopy, ListOrder};
+use onceover_backend::{Content, JobState, Key, QueueName};
+use parking_lot::Mutex;
+use rusqlite::{Connection, OptionalExtension, TransactionBehavior, params};
+use serde::{Deserialize, Serialize};
+use std::hash::{BuildHasher, RandomState};
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, OnceLock};
+
+/// The released keys that one entry of the activity log describes, and the characters of each name.
+const RELEASED_KEYS_MAX: usize = 20;
+const NAME_CHARS_MAX: usize = 200;
+
+const INSERT: &str = "INSERT INTO jobs (status, queue, change, saved_at, removed_at, position, rank, id, state, is_deferred, tie, attempts,
+  priority, added_at, runs_at, started_at, finished_at, key, name, options, error, data, packed)
+  VALUES ('sent', ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+
+/// One server's saved jobs, opened for one command or request.
+pub struct Archive {
+    pub(super) store: SavedJobs,
+    pub(super) server: OnceLock<ServerKey>,
+    /// The ID that all copies of this request get.
+    pub change: String,
+    sequence: AtomicI64,
+    receipt: Mutex<Receipt>,
+    /// After an error, the change goes on without waiting for the file in each batch.
+    error: OnceLock<String>,
+}
+
+/// What a change has deleted so far.
+#[derive(Clone, Debug, Default)]
+pub struct Receipt {
+    /// All removed jobs or released keys.
+    pub applied: u64,
+    pub saved: u64,
+    /// The jobs that should have had a copy.
+    pub unsaved: u64,
+    /// Why the first of them has none.
+    pub cause: Option<String>,
+    pub released: Vec<ReleasedKey>,
+}
+
+/// A key as it was before its release. Scripts rely on these field names.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ReleasedKey {
+    pub key: String,
+    pub owner: Option<String>,
+    /// The remaining time at the preview.
+    pub ttl_ms: Option<u64>,
+}
+
+impl ReleasedKey {
+    /// Returns a sentence. `duration` formats milliseconds.
+    pub fn describe(&self, duration: impl Fn(u64) -> String) -> String {
+        let Some(owner) = &self.owner else { return format!("No job held {}.", quoted(&self.key)) };
+        let ttl = self.ttl_ms.map_or_else(|| "without a TTL".to_owned(), |ttl| format!("with {} left", duration(ttl)));
+        format!("Job {} held {} {ttl}.", quoted(owner), quoted(&self.key))
+    }
+}
+
+impl Archive {
+    /// Touches no file.
+    pub fn new(store: &SavedJobs) -> Arc<Archive> {
+        Arc::new(Archive {
+            store: store.reopened(),
+            server: OnceLock::new(),
+            change: format!("c{:011x}", RandomState::new().hash_one(std::process::id()) >> 20),
+            sequence: AtomicI64::new(1),
+            receipt: Mutex::default(),
+            error: OnceLock::new(),
+        })
+    }
+
+    /// Names the server once it has responded. Further calls have no effect.
+    pub fn set_server(&self, server: ServerKey) {
+        self.server.get_or_init(|| server);
+    }
+
+    pub fn receipt(&self) -> Receipt {
+        self.receipt.lock().clone()
+    }
+
+    fn insert(
+        &self,
+        connection: &mut Connection,
+        copies: &[JobCopy],
+        order: ListOrder,
+        now: i64,
+    ) -> Fallible<Vec<Result<i64, String>>> {
+        // The copies must be on the disk before their jobs are deleted.
+        connection.pragma_update(None, "synchronous", "FULL")?;
+        let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        let (mut room, full) = self.store.room(&transaction)?;
+        let saved_at = crate::recording::now();
+        let mut numbers = Vec::new();
+        for copies in copies.chunk_by(|a, b| a.job.queue == b.job.queue) {
+            let queue = self.queue_number(&transaction, &copies[0].job.queue)?;
+            let mut insert = transaction.prepare(INSERT)?;
+            for copy in copies {
+                let Some(rest) = room.checked_sub(copy.bytes()) else {
+                    numbers.push(Err(full.clone()));
+                    continue;
+                };
+                room = rest;
+                let job = &copy.job;
+                let (position, rank) = replay_order(copy, order, self.sequence.fetch_add(1, Ordering::Relaxed));
+                let tie: Option<&str> = copy.tie.map(Into::into);
+                let attempts = job.attempts.map(u64::cast_signed);
+                let error = job.error.as_ref().and_then(Content::text);
+                numbers.push(Ok(insert.insert(params![
+                    queue,
+                    self.change,
+                    saved_at,
+                    now,
+                    position,
+                    rank,
+                    job.id,
+                    job.state.as_str(),
+                    copy.is_deferred_add,
+                    tie,
+                    attempts,
+                    job.priority,
+                    job.added_at,
+                    job.runs_at,
+                    job.started_at,
+                    job.finished_at,
+                    job.key,
+                    job.name,
+                    copy.options,
+                    error,
+                    job.data.known_text(),
+                    copy.packed.as_deref(),
+                ])?));
+            }
+        }
+        transaction.commit()?;
+        // An outcome that is lost is checked on the server.
+        connection.pragma_update(None, "synchronous", "NORMAL")?;
+        Ok(numbers)
+    }
+
+    fn queue_number(&self, connection: &Connection, queue: &QueueName) -> Fallible<i64> {
+        let server = self.server.get().ok_or("the server is unknown")?;
+        let values = (&server.address, server.database, server.ids.join(" "), &queue.prefix, &queue.name);
+        let find = "SELECT number FROM queues WHERE address = ? AND db = ? AND ids = ? AND prefix IS ? AND name = ?";
+        if let Some(number) = connection.query_row(find, values.clone(), |row| row.get(0)).optional()? {
+            return Ok(number);
+        }
+        connection.execute("INSERT INTO queues (address, db, ids, prefix, name) VALUES (?, ?, ?, ?, ?)", values)?;
+        Ok(connection.last_insert_rowid())
+    }
+}
+
+/// Returns the values by which a change's copies are sorted before they are added again. `sequence` counts them as they are saved.
+fn replay_order(copy: &JobCopy, order: ListOrder, sequence: i64) -> (i64, i64) {
+    match (copy.job.state, order) {
+        (JobState::Waiting, ListOrder::NextFirst | ListOrder::NextLast) => {
+            // A `lifo` job goes to the front, so the one that runs next is added last.
+            let is_reversed = copy.is_lifo != (order == ListOrder::NextLast);
+            (0, if is_reversed { -sequence } else { sequence })
+        }
+        _ => (copy.queued_at, copy.rank.unwrap_or(sequence)),
+    }
+}
+
+impl CopyStore for Archive {
+    fn retention(&self) -> Option<&'static str> {
+        let period = if self.store.is_in_memory() { "until Onceover exits" } else { "on this computer for 7 days" };
+        (!self.store.is_off).then_some(period)
+    }
+
+    fn room(&self) -> Result<(u64, String), String> {
+        self.store.write(|connection| {
+            // Only a write shows that the file is read-only or locked.
+            connection.execute("DELETE FROM queues WHERE number = 0", [])?;
+            self.store.room(connection)
+        })
+    }
+
+    fn save(&self, copies: &[JobCopy], order: ListOrder, now: i64) -> Vec<Result<i64, String>> {
+        let saved = match self.error.get() {
+            Some(error) => Err(error.clone()),
+            None => self.store.write(|connection| self.insert(connection, copies, order, now)),
+        };
+        saved.unwrap_or_else(|error| vec![Err(self.error.get_or_init(|| error).clone()); copies.len()])
+    }
+
+    fn settle(&self, jobs: Vec<(Result<i64, String>, Fate)>) {
+        let mut removed = Vec::new();
+        let mut kept = Vec::new();
+        for (copy, fate) in jobs {
+            let mut receipt = self.receipt.lock();
+            receipt.saved += u64::from(copy.is_ok() && fate != Fate::Kept);
+            match (copy, fate) {
+                (Ok(number), Fate::Removed) => removed.push(number.to_string()),
+                (Ok(number), Fate::Kept) => kept.push(number.to_string()),
+                (Ok(_), Fate::Unknown) | (Err(_), Fate::Kept) => {}
+                (Err(cause), _) => {
+                    receipt.unsaved += 1;
+                    receipt.cause.get_or_insert(cause);
+                }
+            }
+        }
+        for (change, numbers) in [("UPDATE jobs SET status = 'removed'", removed), ("DELETE FROM jobs", kept)] {
+            if !numbers.is_empty() {
+                let statement = format!("{change} WHERE number IN ({})", numbers.join(","));
+                // After an error, the copies stay unsettled, and the next reader checks them on the server.
+                let _ = self.store.write(|connection| Ok(connection.execute(&statement, [])?));
+            }
+        }
+    }
+
+    fn record_progress(&self, removed: u64) {
+        self.receipt.lock().applied += removed;
+    }
+
+    fn record_release(&self, key: &Key) {
+        let released = &mut self.receipt.lock().released;
+        if released.len() < RELEASED_KEYS_MAX {
+            let owner = key.owner.as_ref().map(|owner| shortened(&owner.id, NAME_CHARS_MAX));
+            released.push(ReleasedKey { key: shortened(&key.key, NAME_CHARS_MAX), owner, ttl_ms: key.ttl_ms });
+        }
+    }
+}

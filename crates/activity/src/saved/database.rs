@@ -1,0 +1,245 @@
+//! Locates and opens the file, and enforces its limits.
+
+use onceover_backend::format_bytes;
+use onceover_broker::common::config::{default_data_folder, parse_path};
+use onceover_broker::{DataLocation, owner_only_options};
+use parking_lot::Mutex;
+use rusqlite::{Connection, ErrorCode, TransactionBehavior};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// The environment variable that names the file, or is `off`.
+pub const VARIABLE: &str = "ONCEOVER_SAVED_JOBS";
+const LIMIT_VARIABLE: &str = "ONCEOVER_SAVED_JOBS_MB";
+const FILE_NAME: &str = "saved-jobs.db";
+const MEBIBYTE: u64 = 1024 * 1024;
+const FILE_BYTES_DEFAULT: u64 = 512 * MEBIBYTE;
+const MEMORY_BYTES_MAX: u64 = 64 * MEBIBYTE;
+/// Copies leave this much of the disk to other programs, such as a broker.
+const DISK_RESERVE_BYTES: u64 = 32 * MEBIBYTE;
+const RETENTION_MS: i64 = 7 * 24 * 3_600_000;
+const LOCK_WAIT: Duration = Duration::from_secs(10);
+/// Identifies the file and its format.
+const APPLICATION_ID: i64 = 0x4f53_4a31;
+
+const SCHEMA: &str = "
+CREATE TABLE IF NOT EXISTS queues (
+  number INTEGER PRIMARY KEY AUTOINCREMENT, address TEXT NOT NULL, db INTEGER NOT NULL, ids TEXT NOT NULL, prefix TEXT, name TEXT NOT NULL
+);
+-- status: 'sent' until the outcome is known, then 'removed'. Without an outcome, the server is checked: 'present' or 'absent'.
+CREATE TABLE IF NOT EXISTS jobs (
+  number INTEGER PRIMARY KEY AUTOINCREMENT, queue INTEGER NOT NULL, change TEXT NOT NULL, status TEXT NOT NULL, saved_at INTEGER NOT NULL,
+  removed_at INTEGER NOT NULL, position INTEGER NOT NULL, rank INTEGER NOT NULL, replays INTEGER NOT NULL DEFAULT 0, replayed_as TEXT,
+  id TEXT NOT NULL, state TEXT NOT NULL, is_deferred INTEGER NOT NULL, tie TEXT, attempts INTEGER, priority INTEGER, added_at INTEGER,
+  runs_at INTEGER, started_at INTEGER, finished_at INTEGER, key TEXT, name TEXT NOT NULL, options TEXT NOT NULL, error TEXT,
+  data TEXT NOT NULL, packed BLOB
+);
+CREATE INDEX IF NOT EXISTS jobs_by_id ON jobs (queue, id);
+CREATE INDEX IF NOT EXISTS jobs_by_age ON jobs (saved_at);
+CREATE INDEX IF NOT EXISTS jobs_unsettled ON jobs (number) WHERE status IN ('sent', 'present');
+";
+
+pub(super) type Fallible<T> = Result<T, Box<dyn std::error::Error>>;
+
+/// Where copies are stored. By default, that is in memory, and clones share them.
+#[derive(Clone, Debug, Default)]
+pub struct SavedJobs {
+    /// The inner error says why there is no file.
+    file: Option<Result<PathBuf, String>>,
+    /// The value of [`LIMIT_VARIABLE`].
+    limit: Option<String>,
+    pub(super) is_off: bool,
+    connection: Arc<Mutex<Option<Connection>>>,
+}
+
+/// Compares the settings.
+impl PartialEq for SavedJobs {
+    fn eq(&self, other: &SavedJobs) -> bool {
+        (&self.file, &self.limit, self.is_off) == (&other.file, &other.limit, other.is_off)
+    }
+}
+
+impl Eq for SavedJobs {}
+
+impl SavedJobs {
+    pub fn from_env() -> SavedJobs {
+        let env =
+            |name: &str| std::env::var(name).ok().map(|text| text.trim().to_owned()).filter(|text| !text.is_empty());
+        let setting = env(VARIABLE);
+        let is_off = setting.as_deref().is_some_and(crate::location::is_off);
+        let file = match setting {
+            Some(text) if !is_off => {
+                let path = parse_path(VARIABLE, &text, &env).unwrap_or_else(|_| text.as_str().into());
+                Some(if path.is_dir() { path.join(FILE_NAME) } else { path })
+            }
+            _ => default_data_folder(env).map(|folder| folder.join(FILE_NAME)),
+        };
+        let file = file.ok_or_else(|| format!("This user has no home folder. Set {VARIABLE} to a file, or to off."));
+        SavedJobs { file: Some(file), limit: env(LIMIT_VARIABLE), is_off, connection: Arc::default() }
+    }
+
+    /// Returns the store of a program that runs a broker, and erases expired copies. An ephemeral broker writes no files.
+    #[must_use]
+    pub fn for_broker(&self, data: &DataLocation) -> SavedJobs {
+        let mut saved = self.clone();
+        if matches!(data, DataLocation::Memory) {
+            return SavedJobs { file: None, ..saved };
+        }
+        if let (Some(Err(_)), DataLocation::Folder(_) | DataLocation::File(_)) = (&saved.file, data) {
+            saved.file = Some(Ok(data.file().with_file_name(FILE_NAME)));
+        }
+        if let Err(message) = saved.reopened().read(|_| Ok(())) {
+            tracing::warn!("{message}");
+        }
+        saved
+    }
+
+    /// Stops saving if `is_off`. Earlier copies can still be read and erased.
+    #[must_use]
+    pub fn turned_off(self, is_off: bool) -> SavedJobs {
+        SavedJobs { is_off: self.is_off || is_off, ..self }
+    }
+
+    pub fn is_in_memory(&self) -> bool {
+        self.file.is_none()
+    }
+
+    /// Returns a handle with a connection of its own. No process keeps the file open, so the user can delete it.
+    pub(super) fn reopened(&self) -> SavedJobs {
+        if self.is_in_memory() { self.clone() } else { SavedJobs { connection: Arc::default(), ..self.clone() } }
+    }
+
+    /// Works like [`SavedJobs::write`], but creates no database.
+    pub(super) fn read<T: Default>(&self, query: impl FnOnce(&mut Connection) -> Fallible<T>) -> Result<T, String> {
+        let has_file = matches!(&self.file, Some(Ok(path)) if path.exists());
+        if !has_file && self.connection.lock().is_none() {
+            return Ok(T::default());
+        }
+        self.write(query)
+    }
+
+    pub(super) fn write<T>(&self, change: impl FnOnce(&mut Connection) -> Fallible<T>) -> Result<T, String> {
+        let path = self.file.clone().transpose()?;
+        let describe = |error: Box<dyn std::error::Error>| {
+            let place = path.as_ref().map_or_else(|| "memory".to_owned(), |path| path.display().to_string());
+            format!("Cannot use the saved jobs in {place}: {error}.")
+        };
+        let mut slot = self.connection.lock();
+        let connection = match slot.take() {
+            Some(connection) => connection,
+            None => open(path.as_deref()).map_err(describe)?,
+        };
+        change(slot.insert(connection)).map_err(describe)
+    }
+
+    /// Returns the free bytes, and what limits them. No copy is evicted for a newer one, because its preview has promised to keep it.
+    pub(super) fn room(&self, connection: &Connection) -> Fallible<(u64, String)> {
+        let mut limit = if self.is_in_memory() { MEMORY_BYTES_MAX } else { FILE_BYTES_DEFAULT };
+        if let Some(text) = &self.limit {
+            let mebibytes = text.parse::<u32>().map_err(|_| format!("{LIMIT_VARIABLE} must be a whole number"))?;
+            limit = u64::from(mebibytes) * MEBIBYTE;
+        }
+        let used = pragma(connection, "page_count")? * pragma(connection, "page_size")?;
+        let room = limit.saturating_sub(used.unsigned_abs());
+        if let Some(Ok(path)) = &self.file
+            && let Some(free) = free_disk_bytes(path).map(|free| free.saturating_sub(DISK_RESERVE_BYTES))
+            && free < room
+        {
+            return Ok((free, format!("The disk that has {} is too full.", path.display())));
+        }
+        Ok((
+            room,
+            format!("Saved jobs are limited to {}. Erase older ones, or raise {LIMIT_VARIABLE}.", format_bytes(limit)),
+        ))
+    }
+}
+
+#[cfg(unix)]
+fn free_disk_bytes(path: &Path) -> Option<u64> {
+    rustix::fs::statvfs(path).ok().map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize))
+}
+
+#[cfg(not(unix))]
+fn free_disk_bytes(_path: &Path) -> Option<u64> {
+    None
+}
+
+fn pragma(connection: &Connection, name: &str) -> rusqlite::Result<i64> {
+    connection.pragma_query_value(None, name, |row| row.get(0))
+}
+
+fn open(path: Option<&Path>) -> Fallible<Connection> {
+    let mut connection = match path {
+        Some(path) => Connection::open(create_private(path)?)?,
+        None => Connection::open_in_memory()?,
+    };
+    connection.busy_timeout(LOCK_WAIT)?;
+    let contents = "SELECT application_id, (SELECT count(*) FROM sqlite_schema) FROM pragma_application_id";
+    match connection.query_row(contents, [], |row| Ok((row.get::<_, i64>(0)?, row.get::<_, i64>(1)?)))? {
+        (APPLICATION_ID, _) => {}
+        (0, 0) => create_tables(&mut connection, path)?,
+        _ => return Err("the file has other content".into()),
+    }
+    connection.execute_batch("PRAGMA secure_delete = ON; PRAGMA synchronous = NORMAL; PRAGMA temp_store = MEMORY")?;
+    let expired = format!("saved_at < {}", crate::recording::now() - RETENTION_MS);
+    let has_expired = connection.prepare(&format!("SELECT 1 FROM jobs WHERE {expired}"))?.exists([])?;
+    if has_expired {
+        erase(&connection, &expired)?;
+    }
+    Ok(connection)
+}
+
+/// Creates the file if necessary, and returns its absolute path, which SQLite cannot take for a URI.
+fn create_private(path: &Path) -> Fallible<PathBuf> {
+    // Closing any descriptor of a file releases this process's SQLite locks on it.
+    static CREATING: Mutex<()> = Mutex::new(());
+    let _guard = CREATING.lock();
+    if !path.exists() {
+        let mut folder = std::fs::DirBuilder::new();
+        #[cfg(unix)]
+        std::os::unix::fs::DirBuilderExt::mode(&mut folder, 0o700);
+        folder.recursive(true).create(path.parent().unwrap_or(path))?;
+        owner_only_options().create(true).append(true).open(path)?;
+    }
+    if !path.is_file() {
+        return Err("it is not a regular file".into());
+    }
+    Ok(std::path::absolute(path)?)
+}
+
+#[cfg_attr(not(unix), allow(unused_variables))]
+fn create_tables(connection: &mut Connection, path: Option<&Path>) -> Fallible<()> {
+    // The user may have created the empty file.
+    #[cfg(unix)]
+    if let Some(path) = path {
+        std::fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o600))?;
+    }
+    // SQLite does not wait for the lock that changes the journal mode.
+    let deadline = Instant::now() + LOCK_WAIT;
+    while let Err(error) = connection.execute_batch("PRAGMA auto_vacuum = FULL; PRAGMA journal_mode = WAL") {
+        if error.sqlite_error_code() != Some(ErrorCode::DatabaseBusy) || Instant::now() > deadline {
+            return Err(error.into());
+        }
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    transaction.execute_batch(SCHEMA)?;
+    transaction.pragma_update(None, "application_id", APPLICATION_ID)?;
+    Ok(transaction.commit()?)
+}
+
+/// Deletes the matching copies, overwrites their pages, and empties the write-ahead log. Returns their number.
+pub(super) fn erase(connection: &Connection, condition: &str) -> Fallible<u64> {
+    // Small steps keep the log short, and let other processes save in between.
+    let step = format!("DELETE FROM jobs WHERE number IN (SELECT number FROM jobs WHERE {condition} LIMIT 1000)");
+    let mut erased = 0;
+    while let deleted @ 1.. = connection.execute(&step, [])? {
+        erased += deleted as u64;
+    }
+    connection.execute("DELETE FROM queues WHERE NOT EXISTS (SELECT 1 FROM jobs WHERE queue = queues.number)", [])?;
+    if connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get::<_, bool>(0))? {
+        return Err("another program is reading the file, so deleted payloads remain in its write-ahead log".into());
+    }
+    Ok(erased)
+}

@@ -1,0 +1,11 @@
+//! The saved copies of removed jobs, in one SQLite file that all of a user's processes share (docs/removed-jobs.md).
+
+mod archive;
+mod database;
+mod rows;
+mod server;
+
+pub use archive::{Archive, Receipt, ReleasedKey};
+pub use database::{SavedJobs, VARIABLE};
+pub use rows::{SavedJob, SavedQueue, Selection};
+pub use server::ServerKey;

@@ -1,0 +1,262 @@
+//! Reads, marks and erases a server's copies. Errors are complete sentences.
+
+use super::database::{self, Fallible};
+use super::{Archive, ServerKey};
+use onceover_backend::budget::{CALL_TIMEOUT, ROUND_TRIP_BYTES};
+use onceover_backend::saved::{CopyFacts, JobCopy};
+use onceover_backend::{Content, Job, JobState, QueueName};
+use rusqlite::{OptionalExtension, Row};
+use std::collections::HashSet;
+
+const PAGE_ROWS_MAX: usize = 200;
+const UNSETTLED: &str = "status IN ('sent', 'present')";
+const COLUMNS: &str =
+    "number, queue, change, status, replays, replayed_as, id, name, state, key, attempts, priority, added_at, runs_at,
+  started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred";
+
+/// A queue that has copies. It appears once for each address and start of its server.
+#[derive(Clone, Debug)]
+pub struct SavedQueue {
+    number: i64,
+    pub name: QueueName,
+    /// Whether the copies certainly come from the connected server.
+    pub is_verified: bool,
+}
+
+/// Selects copies. `queues` come from [`Archive::queues`], so no selection reaches another server.
+#[derive(Clone, Debug, Default)]
+pub struct Selection {
+    pub queues: Vec<SavedQueue>,
+    pub change: Option<String>,
+    pub id: Option<String>,
+    pub number: Option<i64>,
+}
+
+#[derive(Clone, Debug)]
+pub struct SavedJob {
+    /// Identifies the copy, and is never reused.
+    pub number: i64,
+    pub change: String,
+    pub copy: JobCopy,
+    /// Whether the server has confirmed the removal.
+    pub is_confirmed: bool,
+    /// See [`SavedQueue::is_verified`].
+    pub is_verified: bool,
+    /// How often the job has been, or may have been, added again.
+    pub replays: i64,
+    /// The job that the last confirmed replay created.
+    pub replayed_as: Option<String>,
+}
+
+impl SavedJob {
+    /// Returns the job as a row of a list.
+    pub fn row(&self) -> Job {
+        let facts = CopyFacts {
+            change: self.change.clone(),
+            is_confirmed: self.is_confirmed,
+            is_same_server: self.is_verified,
+            brought_back_as: self.replayed_as.clone(),
+        };
+        let mut job = self.copy.job.clone();
+        job.links.saved = Some(Box::new(facts));
+        job
+    }
+}
+
+impl Selection {
+    fn queue_numbers(&self) -> String {
+        self.queues.iter().map(|queue| queue.number.to_string()).collect::<Vec<_>>().join(",")
+    }
+
+    /// Returns an SQL condition. Texts are written in hexadecimal, so they need no escaping.
+    fn condition(&self) -> String {
+        let mut terms = vec![format!("queue IN ({})", self.queue_numbers())];
+        for (column, text) in [("change", &self.change), ("id", &self.id)] {
+            if let Some(text) = text {
+                let digits: Vec<String> = text.bytes().map(|byte| format!("{byte:02x}")).collect();
+                terms.push(format!("{column} = CAST(x'{}' AS TEXT)", digits.concat()));
+            }
+        }
+        terms.extend(self.number.map(|number| format!("number = {number}")));
+        terms.join(" AND ")
+    }
+
+    fn parse(&self, row: &Row<'_>) -> Fallible<SavedJob> {
+        let number: i64 = row.get(1)?;
+        let queue = self.queues.iter().find(|queue| queue.number == number).ok_or("a copy has no queue")?;
+        let job = Job {
+            queue: queue.name.clone(),
+            id: row.get(6)?,
+            name: row.get(7)?,
+            state: JobState::parse(&row.get::<_, String>(8)?).unwrap_or_default(),
+            key: row.get(9)?,
+            attempts: row.get::<_, Option<i64>>(10)?.map(i64::unsigned_abs),
+            priority: row.get(11)?,
+            added_at: row.get(12)?,
+            runs_at: row.get(13)?,
+            started_at: row.get(14)?,
+            finished_at: row.get(15)?,
+            removed_at: row.get(16)?,
+            error: row.get::<_, Option<String>>(17)?.map(Content::Loaded),
+            data: Content::Loaded(row.get(18)?),
+            ..Job::default()
+        };
+        let copy = JobCopy {
+            job,
+            options: row.get(19)?,
+            packed: row.get::<_, Option<Vec<u8>>>(20)?.map(Into::into),
+            tie: row.get::<_, Option<String>>(21)?.and_then(|tie| tie.parse().ok()),
+            is_deferred_add: row.get(22)?,
+            ..JobCopy::default()
+        };
+        Ok(SavedJob {
+            number: row.get(0)?,
+            change: row.get(2)?,
+            copy,
+            is_confirmed: row.get::<_, String>(3)? == "removed",
+            is_verified: queue.is_verified,
+            replays: row.get(4)?,
+            replayed_as: row.get(5)?,
+        })
+    }
+}
+
+impl Archive {
+    pub fn queues(&self) -> Result<Vec<SavedQueue>, String> {
+        self.queues_of(self.server.get().ok_or("The server has not responded.")?)
+    }
+
+    pub fn queues_of(&self, server: &ServerKey) -> Result<Vec<SavedQueue>, String> {
+        self.store.read(|connection| {
+            let mut statement = connection.prepare("SELECT number, address, db, ids, prefix, name FROM queues")?;
+            let mut rows = statement.query([])?;
+            let mut queues = Vec::new();
+            while let Some(row) = rows.next()? {
+                let ids = row.get::<_, String>(3)?.split_whitespace().map(str::to_owned).collect();
+                if let Some(is_verified) =
+                    server.compare(&ServerKey { address: row.get(1)?, database: row.get(2)?, ids })
+                {
+                    let name = QueueName { prefix: row.get(4)?, name: row.get(5)? };
+                    queues.push(SavedQueue { number: row.get(0)?, name, is_verified });
+                }
+            }
+            Ok(queues)
+        })
+    }
+
+    /// Returns the next page of removed jobs below the number `before`, newest first. It is empty at the end.
+    pub fn page(&self, selection: &Selection, before: i64) -> Result<Vec<SavedJob>, String> {
+        // With the index, SQLite would sort the whole queue for each page.
+        let table = if selection.id.is_some() { "jobs" } else { "jobs NOT INDEXED" };
+        self.read_page(selection, &format!("{table} WHERE status != 'present'"), before)
+    }
+
+    /// Works like [`Archive::page`], for the copies whose removal has no known outcome.
+    pub fn unsettled(&self, selection: &Selection, before: i64) -> Result<Vec<SavedJob>, String> {
+        self.read_page(selection, &format!("jobs INDEXED BY jobs_unsettled WHERE {UNSETTLED}"), before)
+    }
+
+    fn read_page(&self, selection: &Selection, source: &str, before: i64) -> Result<Vec<SavedJob>, String> {
+        if selection.queues.is_empty() {
+            return Ok(Vec::new());
+        }
+        let query =
+            format!("SELECT {COLUMNS} FROM {source} AND {} AND number < ? ORDER BY number DESC", selection.condition());
+        self.store.read(|connection| {
+            let mut statement = connection.prepare(&query)?;
+            let mut rows = statement.query([before])?;
+            let mut jobs = Vec::new();
+            let mut bytes = 0;
+            while jobs.len() < PAGE_ROWS_MAX
+                && bytes < ROUND_TRIP_BYTES as u64
+                && let Some(row) = rows.next()?
+            {
+                let job = selection.parse(row)?;
+                bytes += job.copy.bytes();
+                jobs.push(job);
+            }
+            Ok(jobs)
+        })
+    }
+
+    pub fn count(&self, selection: &Selection) -> Result<u64, String> {
+        if selection.queues.is_empty() {
+            return Ok(0);
+        }
+        let condition = selection.condition();
+        // Both counts usually read only an index.
+        let query = format!(
+            "SELECT (SELECT count(*) FROM jobs WHERE {condition}) - count(*) FROM jobs INDEXED BY jobs_unsettled
+             WHERE {UNSETTLED} AND +status = 'present' AND {condition}"
+        );
+        self.store.read(|connection| Ok(connection.query_row(&query, [], |row| row.get::<_, i64>(0))?.unsigned_abs()))
+    }
+
+    /// Returns the numbers of the removed jobs in the order in which to add them again.
+    pub fn replay_order(&self, selection: &Selection) -> Result<Vec<i64>, String> {
+        let condition = selection.condition();
+        let query = format!(
+            "SELECT number FROM jobs WHERE status != 'present' AND {condition} ORDER BY position, rank, length(id), id"
+        );
+        self.store.read(|connection| {
+            let mut statement = connection.prepare(&query)?;
+            let numbers = statement.query_map([], |row| row.get(0))?.collect::<Result<Vec<i64>, _>>()?;
+            Ok(numbers)
+        })
+    }
+
+    /// Finds the copies of jobs from a broker's add log. A job with the same ID is the same job if it existed when the copy was saved.
+    pub fn numbers_of(&self, selection: &Selection, logged: &[Job]) -> Result<HashSet<i64>, String> {
+        self.store.read(|connection| {
+            let mut find = connection
+                .prepare("SELECT number FROM jobs WHERE queue = ? AND id = ? AND removed_at BETWEEN ? AND ?")?;
+            let mut numbers = HashSet::new();
+            for job in logged {
+                for queue in selection.queues.iter().filter(|queue| queue.name == job.queue) {
+                    let values = (queue.number, &job.id, job.added_at, job.removed_at);
+                    numbers.extend(find.query_row(values, |row| row.get::<_, i64>(0)).optional()?);
+                }
+            }
+            Ok(numbers)
+        })
+    }
+
+    /// Records whether the server still has the job of an unsettled copy. The removal may still be running in another process, so the
+    /// copy is dropped only after that would have timed out, or if another change has removed the same job.
+    pub fn record_check(&self, selection: &Selection, job: &SavedJob, is_present: bool) -> Result<(), String> {
+        let mut same_queue = selection.clone();
+        same_queue.queues.retain(|queue| queue.name == job.copy.job.queue);
+        let is_obsolete = if is_present {
+            format!("saved_at < {} - {}", crate::recording::now(), CALL_TIMEOUT.as_millis())
+        } else {
+            format!(
+                "EXISTS (SELECT 1 FROM jobs AS other WHERE other.queue IN ({}) AND other.id = jobs.id AND other.added_at IS jobs.added_at
+                 AND other.data = jobs.data AND other.status IN ('removed', 'absent') AND (other.replays = 0 OR other.number > jobs.number))",
+                same_queue.queue_numbers()
+            )
+        };
+        let status = if is_present { "present" } else { "absent" };
+        let this = format!("number = {} AND {UNSETTLED}", job.number);
+        let change = format!(
+            "DELETE FROM jobs WHERE {this} AND {is_obsolete}; UPDATE jobs SET status = '{status}' WHERE {this}"
+        );
+        self.store.read(|connection| Ok(connection.execute_batch(&change)?))
+    }
+
+    /// Counts a replay before it is sent. Returns `false` if another one has been counted since `replays` was read.
+    pub fn claim(&self, number: i64, replays: i64) -> Result<bool, String> {
+        let claim = "UPDATE jobs SET replays = replays + 1 WHERE number = ? AND replays = ?";
+        self.store.read(|connection| Ok(connection.execute(claim, [number, replays])? == 1))
+    }
+
+    /// Records the job that a claimed replay has created, or that it certainly created none.
+    pub fn finish_claim(&self, number: i64, created: Option<&str>) -> Result<(), String> {
+        let finish = "UPDATE jobs SET replays = replays - (?1 IS NULL), replayed_as = coalesce(?1, replayed_as) WHERE number = ?2";
+        self.store.read(|connection| Ok(connection.execute(finish, (created, number)).map(drop)?))
+    }
+
+    /// Erases copies from the file, and returns their number.
+    pub fn erase(&self, selection: &Selection) -> Result<u64, String> {
+        self.store.read(|connection| database::erase(connection, &selection.condition()))
+    }
+}

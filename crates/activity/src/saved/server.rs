@@ -1,0 +1,35 @@
+//! Decides which server a copy belongs to.
+
+/// Identifies a server and database. Neither part is enough: a restart changes most IDs, and a server can have several addresses.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ServerKey {
+    /// Normalized, and without credentials.
+    pub address: String,
+    pub database: i64,
+    /// What the server reports. `FIRST..LAST` is the range of its start time.
+    pub ids: Vec<String>,
+}
+
+impl ServerKey {
+    /// Returns `None` if the servers differ, and otherwise whether they are certainly the same.
+    pub(crate) fn compare(&self, other: &ServerKey) -> Option<bool> {
+        if self.database != other.database {
+            return None;
+        }
+        let is_same_address = self.address == other.address;
+        if let Some((own, other)) = self.start_time().zip(other.start_time()) {
+            // Two servers can start at the same time.
+            let is_same_start = own.0 <= other.1 && other.0 <= own.1;
+            return (is_same_address || is_same_start).then_some(is_same_address && is_same_start);
+        }
+        if self.ids.iter().any(|id| other.ids.contains(id)) {
+            return Some(true);
+        }
+        is_same_address.then_some(false)
+    }
+
+    fn start_time(&self) -> Option<(i64, i64)> {
+        let (first, last) = self.ids.first()?.split_once("..")?;
+        first.parse().ok().zip(last.parse().ok())
+    }
+}

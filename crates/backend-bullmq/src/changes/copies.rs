@@ -1,0 +1,217 @@
+//! Reads jobs and deferred adds exactly as they are stored, and turns such copies into adds.
+
+use crate::changes::replay::original;
+use crate::jobs::job_list::row;
+use crate::jobs::links::CHILD_KEYS;
+use crate::layout::fields::{self, Record, Selection};
+use crate::layout::state::delayed_until;
+use crate::schedules::schedule_state::hashed_names;
+use crate::transport::connection::Connection;
+use crate::transport::keyspace::Keyspace;
+use crate::transport::ranges::run_script;
+use crate::transport::servers::Servers;
+use crate::transport::value::{list, number, text};
+use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, Tie, check_size, named_job};
+use onceover_backend::scripted::loose_flag;
+use onceover_backend::{AddRequest, Content, Error, ErrorKind, Job, JobState, QueueName};
+use redis::{Pipeline, Value, cmd};
+use serde_json::Value as Json;
+
+const REQUEST_FIELDS: [&str; 3] = ["name", "opts", "data"];
+const SHORT_FIELDS: [&str; 6] = ["deid", "attemptsMade", "priority", "parentKey", "rjk", "gid"];
+const LONG_FIELDS: [&str; 4] = ["name", "opts", "data", "failedReason"];
+/// Fewer jobs are read without a script, which a read-only user may not run.
+const SCRIPT_JOBS_MIN: usize = 40;
+/// Each tie with the hash field and the option that show it.
+const TIES: [(Tie, &str, &str); 3] =
+    [(Tie::Flow, "parentKey", "parent"), (Tie::Schedule, "rjk", "repeat"), (Tie::Group, "gid", "group")];
+
+/// Whether a job has children, and its due time.
+type Links = (bool, Option<i64>);
+
+pub async fn payload_sizes(servers: &Servers, jobs: &[Job]) -> Result<Vec<Result<u64, Error>>, Error> {
+    let mut sizes = Vec::with_capacity(jobs.len());
+    for jobs in jobs.chunk_by(|a, b| a.queue == b.queue) {
+        let keyspace = Keyspace::from(&jobs[0].queue);
+        let conn = servers.for_queue(&keyspace).await?;
+        let headroom = conn.headroom().await?;
+        let mut measured: Vec<Option<u64>> =
+            jobs.iter().map(|job| job.data.bytes().filter(|bytes| *bytes > 0)).collect();
+        if measured.contains(&None) && !conn.is_denied("HSTRLEN") {
+            let mut commands = Pipeline::new();
+            for job in jobs {
+                commands.cmd("HSTRLEN").arg(keyspace.key(&job.id)).arg("data");
+            }
+            measured =
+                conn.try_query(&commands).await?.iter().map(|size| number(size).map(i64::unsigned_abs)).collect();
+        }
+        sizes.extend(measured.into_iter().map(|bytes| match bytes {
+            Some(bytes) => headroom.check_read("a payload", bytes).map(|()| bytes),
+            None => headroom.check_unsized_read("jobs", "+hstrlen").map(|()| 0),
+        }));
+    }
+    Ok(sizes)
+}
+
+/// Reads the first jobs that are in one queue.
+pub async fn read(servers: &Servers, jobs: &[Job]) -> Result<Vec<CopyRead>, Error> {
+    let Some(jobs) = jobs.chunk_by(|a, b| a.queue == b.queue).next() else { return Ok(Vec::new()) };
+    let keyspace = Keyspace::from(&jobs[0].queue);
+    let conn = servers.for_queue(&keyspace).await?;
+    let hashes: Vec<String> = jobs.iter().map(|job| keyspace.key(&job.id)).collect();
+    let selection = Selection { short: &SHORT_FIELDS, values: &LONG_FIELDS, ..Selection::default() };
+    let (records, links) = match read_small(&conn, &keyspace, jobs).await {
+        Some(found) => found,
+        None => (fields::read(&conn, &hashes, selection).await?, read_links(&conn, &keyspace, jobs).await?),
+    };
+    let mut copies = Vec::new();
+    let mut bytes = 0;
+    for (((job, hash), mut record), (has_children, runs_at)) in jobs.iter().zip(&hashes).zip(records).zip(links) {
+        if bytes > COPY_BYTES_MAX {
+            break;
+        }
+        if record.is_empty() {
+            copies.push(Ok(None));
+        } else if let Err(error) = load_large(&conn, hash, &mut record).await {
+            copies.push(Err(error));
+        } else {
+            let mut copy = parse(&keyspace, job, runs_at, record);
+            if has_children || job.state == JobState::WaitingChildren {
+                copy.tie = Some(Tie::Flow);
+            }
+            bytes += copy.bytes();
+            copies.push(Ok(Some(copy)));
+        }
+    }
+    Ok(copies)
+}
+
+/// Returns `None` if the jobs must be read with plain commands, which also report any error.
+async fn read_small(conn: &Connection, keyspace: &Keyspace, jobs: &[Job]) -> Option<(Vec<Record>, Vec<Links>)> {
+    if jobs.len() < SCRIPT_JOBS_MIN {
+        return None;
+    }
+    let names = [&fields::VERSION[..], &SHORT_FIELDS, &LONG_FIELDS].concat();
+    let mut args = vec![conn.headroom().await.ok()?.budget().to_string(), names.len().to_string()];
+    args.extend(names.iter().map(|name| (*name).to_owned()));
+    args.extend(jobs.iter().map(|job| job.id.clone()));
+    let response =
+        run_script(conn, include_str!("../scripts/read_copies.lua"), &[keyspace.key("")], &args).await.ok()??;
+    let rows: Vec<(bool, Option<String>, Vec<Option<String>>)> = serde_json::from_str(&text(&response)?).ok()?;
+    let mut records: Vec<Record> = Vec::new();
+    let mut links = Vec::new();
+    for (has_children, score, values) in rows {
+        records.push(names.iter().zip(values).filter_map(|(name, value)| Some((*name, value?))).collect());
+        links.push((has_children, score.as_deref().and_then(delayed_until)));
+    }
+    (records.len() == jobs.len()).then_some((records, links))
+}
+
+async fn read_links(conn: &Connection, keyspace: &Keyspace, jobs: &[Job]) -> Result<Vec<Links>, Error> {
+    let mut commands = Pipeline::new();
+    for job in jobs {
+        commands.cmd("EXISTS").arg(&CHILD_KEYS.map(|suffix| keyspace.key(&format!("{}:{suffix}", job.id))));
+        if job.state == JobState::Delayed {
+            commands.cmd("ZSCORE").arg(keyspace.key("delayed")).arg(&job.id);
+        }
+    }
+    let responses = conn.query(&commands).await?;
+    let mut responses = responses.iter();
+    let links = jobs.iter().map(|job| {
+        let has_children = responses.next().and_then(number) > Some(0);
+        let score = if job.state == JobState::Delayed { responses.next().and_then(text) } else { None };
+        (has_children, score.as_deref().and_then(delayed_until))
+    });
+    Ok(links.collect())
+}
+
+/// Loads the values that were too large to be read with the others. A copy can do without its error.
+async fn load_large(conn: &Connection, hash: &str, record: &mut Record) -> Result<(), Error> {
+    for field in LONG_FIELDS {
+        let Some(&Content::NotLoaded { bytes, .. }) = record.get(field) else { continue };
+        let loaded = match check_size(bytes.unwrap_or(0)) {
+            Ok(_) => record.load(conn, hash, field, "a payload").await,
+            Err(error) => Err(error),
+        };
+        if REQUEST_FIELDS.contains(&field) {
+            loaded?;
+        }
+    }
+    if record.text("data").is_none() {
+        return Err(Error::new(ErrorKind::Other, "A payload is missing, or is not UTF-8 text."));
+    }
+    Ok(())
+}
+
+fn parse(keyspace: &Keyspace, listed: &Job, runs_at: Option<i64>, mut record: Record) -> JobCopy {
+    let options = record.text("opts").unwrap_or("{}").to_owned();
+    let parsed: Json = options.parse().unwrap_or_default();
+    let tie = TIES.into_iter().find(|(_, field, option)| record.get(field).is_some() || !parsed[option].is_null());
+    let name = record.text("name").unwrap_or_default().to_owned();
+    let job = Job { name, ..row(keyspace, &listed.id, listed.state, runs_at, &mut record) };
+    JobCopy {
+        options,
+        tie: tie.map(|(tie, ..)| tie),
+        is_lifo: loose_flag(&parsed["lifo"]),
+        queued_at: job.added_at.unwrap_or(0),
+        // Generated IDs increase.
+        rank: parsed["jobId"].is_null().then_some(0),
+        digest: job.data_digest(),
+        job,
+        ..JobCopy::default()
+    }
+}
+
+pub async fn read_deferred_add(servers: &Servers, owner: &Job) -> CopyRead {
+    let keyspace = Keyspace::from(&owner.queue);
+    let conn = servers.for_queue(&keyspace).await?;
+    let mut key = owner.key.clone();
+    if key.is_none() {
+        key =
+            list(&conn.query_one(cmd("HMGET").arg(keyspace.key(&owner.id)).arg("deid")).await?).first().and_then(text);
+    }
+    let Some(key) = key else { return Ok(None) };
+    let hash = keyspace.deferred_key(&key);
+    let selection = Selection { values: &REQUEST_FIELDS, ..Selection::default() };
+    let mut record = fields::read(&conn, std::slice::from_ref(&hash), selection).await?.pop().unwrap_or_default();
+    if record.is_empty() {
+        return Ok(None);
+    }
+    load_large(&conn, &hash, &mut record).await?;
+    let [name, options, data] = REQUEST_FIELDS.map(|field| record.text(field));
+    let add = original(&owner.queue, name.unwrap_or_default(), Some(&key), options.unwrap_or("{}"), data);
+    Ok(Some(JobCopy { tie: add.refusal.map(|_| Tie::Flow), ..JobCopy::of_deferred_add(add.request, &key) }))
+}
+
+/// Finds the delayed jobs that `steps.schedule` in `scripts/purge.lua` deletes.
+pub async fn next_runs(servers: &Servers, queue: &QueueName, id: &str) -> Result<Vec<Job>, Error> {
+    let keyspace = Keyspace::from(queue);
+    let conn = servers.for_queue(&keyspace).await?;
+    let mut jobs = Vec::new();
+    let Some(next_at) = text(&conn.query_one(cmd("ZSCORE").arg(keyspace.key("repeat")).arg(id)).await?) else {
+        return Ok(jobs);
+    };
+    for name in std::collections::BTreeSet::from_iter(hashed_names(id).into_iter().chain([id.to_owned()])) {
+        let job = format!("repeat:{name}:{next_at}");
+        if conn.query_one(cmd("ZSCORE").arg(keyspace.key("delayed")).arg(&job)).await? != Value::Nil {
+            jobs.push(named_job(queue, &job, JobState::Delayed));
+        }
+    }
+    Ok(jobs)
+}
+
+pub fn request(copy: &JobCopy) -> AddRequest {
+    let job = &copy.job;
+    let mut options = copy.options.clone();
+    if copy.tie.is_some()
+        && let Ok(Json::Object(mut fields)) = options.parse::<Json>()
+    {
+        fields.retain(|name, _| !["parent", "repeat", "repeatJobKey", "prevMillis", "group"].contains(&name.as_str()));
+        if copy.tie == Some(Tie::Schedule) {
+            fields.remove("jobId");
+        }
+        options = Json::Object(fields).to_string();
+    }
+    let add = original(&job.queue, &job.name, job.key.as_deref(), &options, job.data.text());
+    AddRequest { due_at: Some(job.runs_at.unwrap_or(0)), ..add.request }
+}

@@ -1,0 +1,110 @@
+//! Reads jobs and deferred adds exactly as they are stored, and turns such copies into adds.
+
+use crate::onceover::adds::AddPages;
+use crate::onceover::logged_add::{job_fields, requests};
+use crate::packed::PackedRecord;
+use crate::{Client, Push, ServerKind, parse, replay};
+use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, Tie, check_size};
+use onceover_backend::{AddRequest, AddsMode, Decision, Error, ErrorKind, Job, LogSelection, Pages};
+use onceover_wire::json::to_json;
+use serde_json::Value;
+
+/// The fields of a `PUSH` command that refer to other jobs.
+const TIE_FIELDS: [&str; 9] = [
+    "parentId",
+    "parentQueue",
+    "childrenIds",
+    "dependsOn",
+    "repeat",
+    "failParentOnFailure",
+    "removeDependencyOnFailure",
+    "continueParentOnFailure",
+    "ignoreDependencyOnFailure",
+];
+
+impl Push {
+    /// Returns the copy of a job that this command would add again.
+    pub fn into_copy(mut self, job: Job) -> Result<JobCopy, Error> {
+        check_size(self.data.as_ref().map_or(0, |data| data.len() as u64))?;
+        if let Some(fields) = self.fields.as_object_mut() {
+            fields.retain(|name, value| !value.is_null() && name != "cmd" && name != "queue");
+        }
+        Ok(JobCopy {
+            job: Job { data: self.data.as_deref().map(to_json).unwrap_or_default().into(), ..job },
+            options: self.fields.to_string(),
+            packed: self.data,
+            ..JobCopy::default()
+        })
+    }
+
+    /// See [`Writer::request_of_copy`](onceover_backend::Writer::request_of_copy).
+    pub fn request_of_copy(copy: &JobCopy, now: i64) -> AddRequest {
+        let mut fields: serde_json::Map<String, Value> = serde_json::from_str(&copy.options).unwrap_or_default();
+        fields.retain(|name, _| !TIE_FIELDS.contains(&name.as_str()) && name != "delay" && name != "timestamp");
+        if let Some(due_at) = copy.job.runs_at.filter(|due_at| *due_at > now) {
+            // The delay counts from the timestamp, so the time that the add takes does not matter.
+            fields.insert("timestamp".to_owned(), now.into());
+            fields.insert("delay".to_owned(), (due_at - now).into());
+        }
+        Push { fields: fields.into(), data: copy.packed.clone() }.into_original().request
+    }
+}
+
+impl Client {
+    pub(crate) async fn read_copies(&self, jobs: &[Job]) -> Result<Vec<CopyRead>, Error> {
+        let as_json = !self.connection.accepts_packed().await?;
+        let mut copies = Vec::new();
+        let mut bytes = 0;
+        for job in jobs {
+            let copy = self.read_copy(job, as_json).await;
+            match &copy {
+                Ok(Some(copy)) => bytes += copy.bytes(),
+                Err(error) if error.kind == ErrorKind::Unreachable => return Err(error.clone()),
+                _ => {}
+            }
+            copies.push(copy);
+            if bytes > COPY_BYTES_MAX {
+                break;
+            }
+        }
+        Ok(copies)
+    }
+
+    async fn read_copy(&self, listed: &Job, as_json: bool) -> CopyRead {
+        let Some(PackedRecord { record, data }) = self.connection.read_record(&listed.id, as_json).await? else {
+            return Ok(None);
+        };
+        let Some(job) = parse::job(&record) else { return Ok(None) };
+        // A record lacks Onceover's own deduplication options.
+        let has_more_options = self.kind == ServerKind::Onceover && job.key.is_some();
+        let exact = if has_more_options { job_fields(self, &job.id).await? } else { None };
+        let links = replay::links(&record);
+        let fields = exact.unwrap_or_else(|| replay::fields_with_delay(&record, self.kind, links.delay_ms));
+        let digest = job.data_digest();
+        Ok(Some(JobCopy {
+            tie: if links.is_in_flow { Some(Tie::Flow) } else { links.is_scheduled.then_some(Tie::Schedule) },
+            queued_at: record["runAt"].as_f64().unwrap_or(0.0) as i64,
+            // Generated IDs increase.
+            rank: record["customId"].is_null().then_some(0),
+            digest,
+            ..Push { fields, data: data?.map(|data| data[..].into()) }.into_copy(job)?
+        }))
+    }
+
+    /// The protocol returns a deferred add only from the add log.
+    pub(crate) async fn read_deferred_add(&self, owner: &Job) -> CopyRead {
+        let Some(key) = &owner.key else { return Ok(None) };
+        let mut pages = AddPages::new(self, Some(&owner.queue.name), AddsMode::Past);
+        while let Some(page) = pages.next().await? {
+            let newest = page.rows.iter().find(|add| {
+                add.key == owner.key && matches!(add.decision, Decision::Deferred | Decision::DeferredUpdated)
+            });
+            let Some(seq) = newest.and_then(|add| add.seq()) else { continue };
+            match requests(self, LogSelection::Range(seq, seq)).await?.pop() {
+                Some(add) if add.has_payload => return Ok(Some(JobCopy::of_deferred_add(add.request, key))),
+                _ => break,
+            }
+        }
+        Err(Error::new(ErrorKind::Other, "The broker's add log does not have the payload of a deferred add."))
+    }
+}

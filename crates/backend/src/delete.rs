@@ -1,0 +1,237 @@
+//! The only calls of the [`Writer`](crate::Writer) methods that can delete work. Each saves copies first, and then records which of
+//! the jobs were really deleted. A copy that cannot be saved does not stop the change.
+
+use crate::budget::BATCH_SIZE;
+use crate::deletions::{of_key, of_listed, of_target, with_deferred_add};
+use crate::saved::{CopyRead, CopyStore, Fate, JobCopy, ListOrder, current_store, needs_copy};
+use crate::{
+    AddJob, AddResult, Backend, BoxFuture, CleanBatch, Cleaned, Decision, Deletions, Error, ErrorKind, Guarded, Job,
+    JobChange, JobState, Key, ListedJob, Outcome, Purge, QueueName, Result, Target,
+};
+use onceover_engine::model::key;
+use std::sync::Arc;
+
+/// The copies of one batch.
+struct Saved {
+    store: Option<Arc<dyn CopyStore>>,
+    /// The index of a deleted job, with the number of its copy or the reason why it has none.
+    copies: Vec<(usize, Result<i64, String>)>,
+}
+
+impl Saved {
+    fn settle(self, outcomes: Result<&[Outcome], &Error>) {
+        let Some(store) = self.store else { return };
+        let fate = |index: usize| match outcomes.map(|outcomes| outcomes.get(index)) {
+            Ok(Some(Outcome::Applied)) => Fate::Removed,
+            Ok(Some(Outcome::Unknown(_)) | None) | Err(Error { kind: ErrorKind::Unconfirmed, .. }) => Fate::Unknown,
+            Ok(Some(_)) | Err(_) => Fate::Kept,
+        };
+        store.settle(self.copies.into_iter().map(|(index, copy)| (copy, fate(index))).collect());
+        let applied = outcomes.unwrap_or_default().iter().filter(|outcome| **outcome == Outcome::Applied);
+        store.record_progress(applied.count() as u64);
+    }
+
+    /// Settles jobs that share one outcome.
+    fn settle_together(self, jobs: usize, outcome: Result<Outcome>) -> Result<Outcome> {
+        self.settle(outcome.clone().map(|outcome| vec![outcome; jobs]).as_deref());
+        outcome
+    }
+}
+
+impl Guarded {
+    /// Saves the [`Deletions`] in `jobs`, and gives each job the digest of its copy, so that a later edit makes it stale. Fails if the
+    /// server does not respond.
+    fn save<'a>(&'a self, jobs: &'a mut [Job], order: ListOrder) -> BoxFuture<'a, Result<Saved>> {
+        Box::pin(async move {
+            let mut saved = Saved { store: current_store().ok(), copies: Vec::new() };
+            if !jobs.iter().any(|job| needs_copy(job.state) || job.links.has_deferred_add) {
+                return Ok(saved);
+            }
+            if current_store()?.retention().is_some()
+                && let Err(error) = self.save_into(&mut saved, jobs, order).await
+            {
+                saved.settle(Err(&error));
+                return Err(error);
+            }
+            Ok(saved)
+        })
+    }
+
+    async fn save_into(&self, saved: &mut Saved, jobs: &mut [Job], order: ListOrder) -> Result<()> {
+        let now = self.now().await?;
+        let mut unread: Vec<usize> = (0..jobs.len()).filter(|index| needs_copy(jobs[*index].state)).collect();
+        while !unread.is_empty() {
+            let batch: Vec<Job> = unread.iter().take(BATCH_SIZE).map(|index| jobs[*index].clone()).collect();
+            let reads = self.read(self.backend.read_copies(&batch)).await;
+            let reads = reads.unwrap_or_else(|error| vec![Err(error); batch.len()]);
+            let reads: Vec<(usize, CopyRead)> = unread.drain(..reads.len()).zip(reads).collect();
+            for (index, read) in &reads {
+                if let Ok(Some(copy)) = read {
+                    let digest = &mut jobs[*index].truncated_digest;
+                    *digest = digest.take().or_else(|| copy.digest.clone());
+                }
+            }
+            self.store_copies(saved, reads, order, now)?;
+        }
+        for (index, job) in jobs.iter().enumerate() {
+            if job.links.has_deferred_add {
+                let read = self.read(self.backend.read_deferred_add(job)).await;
+                self.store_copies(saved, vec![(index, read)], ListOrder::Unknown, now)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn store_copies(&self, saved: &mut Saved, reads: Vec<(usize, CopyRead)>, order: ListOrder, now: i64) -> Result<()> {
+        let mut indexes = Vec::new();
+        let mut copies: Vec<JobCopy> = Vec::new();
+        for (index, read) in reads {
+            match read {
+                Ok(Some(mut copy)) => {
+                    copy.job.queue = self.saved_name(&copy.job.queue);
+                    indexes.push(index);
+                    copies.push(copy);
+                }
+                Ok(None) => saved.copies.push((index, Err("The server no longer had the payload.".to_owned()))),
+                Err(error) if matches!(error.kind, ErrorKind::Unreachable | ErrorKind::ServerChanged) => {
+                    return Err(error);
+                }
+                Err(error) => saved.copies.push((index, Err(error.message))),
+            }
+        }
+        // Only Redis lists jobs in the order in which they run.
+        let order = if self.system().is_on_redis() { order } else { ListOrder::Unknown };
+        saved.copies.extend(indexes.into_iter().zip(current_store()?.save(&copies, order, now)));
+        Ok(())
+    }
+
+    pub(crate) async fn change_batch(
+        &self,
+        targets: &[Target<Job>],
+        change: JobChange,
+        order: ListOrder,
+    ) -> Result<Vec<Outcome>> {
+        if change != JobChange::Remove {
+            return self.backend.change_targets(targets, change).await;
+        }
+        let mut jobs: Vec<Job> = targets.iter().map(of_target).collect();
+        let saved = self.save(&mut jobs, order).await?;
+        let mut targets = targets.to_vec();
+        for (target, job) in targets.iter_mut().zip(jobs) {
+            target.job.truncated_digest = job.truncated_digest;
+        }
+        let outcomes = self.backend.change_targets(&targets, change).await;
+        saved.settle(outcomes.as_deref());
+        outcomes
+    }
+
+    pub(crate) async fn clean_batch(&self, batch: CleanBatch<'_>) -> Result<Cleaned> {
+        let mut jobs = batch.jobs.to_vec();
+        let saved = self.save(&mut jobs, ListOrder::NextFirst).await?;
+        let cleaned = self.backend.clean(CleanBatch { jobs: &jobs, ..batch }).await;
+        saved.settle(cleaned.as_ref().map(|cleaned| &cleaned.outcomes[..]));
+        cleaned
+    }
+
+    pub(crate) async fn purge_batch(
+        &self,
+        queue: &QueueName,
+        purge: Purge,
+        batch: &[ListedJob],
+    ) -> Result<Vec<Outcome>> {
+        // Clearing the whole database promises to delete its jobs permanently.
+        if purge == Purge::Erase {
+            return self.backend.purge_jobs(queue, purge, batch).await;
+        }
+        let mut jobs: Vec<Job> = batch.iter().map(|job| of_listed(queue, job)).collect();
+        let saved = self.save(&mut jobs, ListOrder::NextLast).await?;
+        let outcomes = self.backend.purge_jobs(queue, purge, batch).await;
+        saved.settle(outcomes.as_deref());
+        outcomes
+    }
+
+    pub(crate) async fn release_batch(&self, keys: &[Key], drop_deferred: bool) -> Result<Vec<Outcome>> {
+        let mut jobs: Vec<Job> = if drop_deferred { keys.iter().map(of_key).collect() } else { Vec::new() };
+        let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
+        let outcomes = self.backend.release(keys, drop_deferred).await;
+        for (key, outcome) in keys.iter().zip(outcomes.iter().flatten()) {
+            if let (Some(store), Outcome::Applied | Outcome::Unknown(_)) = (&saved.store, outcome) {
+                store.record_release(key);
+            }
+        }
+        saved.settle(outcomes.as_deref());
+        outcomes
+    }
+
+    /// `deferring` has the IDs of the jobs that have a deferred add.
+    pub(crate) async fn delete_flow(&self, jobs: &[Job], deferring: &[String]) -> Result<Outcome> {
+        let mut jobs: Vec<Job> =
+            jobs.iter().map(|job| with_deferred_add(job.clone(), deferring.contains(&job.id))).collect();
+        let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
+        saved.settle_together(jobs.len(), self.backend.remove_flow(&jobs).await)
+    }
+
+    pub(crate) async fn delete_schedule_and_job(&self, queue: &QueueName, id: &str) -> Result<Outcome> {
+        let mut jobs = self.read(self.backend.next_runs(queue, id)).await?;
+        let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
+        saved.settle_together(jobs.len(), self.backend.delete_schedule(queue, id).await)
+    }
+
+    /// On Redis, a queue without jobs can still have deferred adds.
+    pub(crate) async fn delete_empty_queue(&self, queue: &QueueName, purge: Purge) -> Result<Outcome> {
+        let mut jobs = Vec::new();
+        if purge != Purge::Erase && self.system().is_on_redis() {
+            let mut pages = self.keys(Some(&queue.to_string()));
+            loop {
+                match pages.next().await {
+                    Ok(Some(page)) => jobs.extend(page.rows.iter().filter(|key| key.has_deferred_add).map(of_key)),
+                    Ok(None) | Err(Error { kind: ErrorKind::InvalidInput, .. }) => break,
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
+        saved.settle_together(jobs.len(), self.backend.delete_queue(queue, purge).await)
+    }
+
+    /// Returns the row for the deferred add under an add's key, if there is one.
+    async fn deferred_add_of(&self, plan: &AddJob) -> Result<Option<Job>> {
+        let Some(key) = &plan.prediction.add.key else { return Ok(None) };
+        match self.key(&plan.request.queue.to_string(), key).await {
+            // The add will create its queue.
+            Err(error) if error.kind == ErrorKind::InvalidInput => Ok(None),
+            found => Ok(found?.filter(|key| key.has_deferred_add).as_ref().map(of_key)),
+        }
+    }
+
+    pub(crate) async fn send_add(&self, plan: &AddJob) -> Result<AddResult> {
+        let mut jobs: Vec<Job> = plan.deletions().collect();
+        // Depending on its version, BullMQ drops a leftover deferred add when a new job takes the key.
+        let mut leftover = None;
+        if self.system().is_on_redis() && plan.prediction.decision.outcome() == key::Outcome::Created {
+            jobs = jobs.into_iter().map(|job| with_deferred_add(job, false)).collect();
+            leftover = self.deferred_add_of(plan).await?;
+        }
+        let planned = jobs.len();
+        jobs.extend(leftover);
+        let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
+        let result = self.backend.add(&plan.request).await;
+        let outcome = |job: &Job, added: &AddResult| match (job.state, &added.decision) {
+            (JobState::Gone, Decision::Deferred | Decision::DeferredUpdated)
+            | (JobState::Failed, Decision::Created)
+            | (_, Decision::Replaced) => Outcome::Applied,
+            (_, Decision::Unknown) => Outcome::Unknown(String::new()),
+            _ => Outcome::Stale,
+        };
+        let mut outcomes =
+            result.clone().map(|added| Vec::from_iter(jobs[..planned].iter().map(|job| outcome(job, &added))));
+        if let Ok(outcomes) = &mut outcomes
+            && jobs.len() > planned
+            && let Ok(remaining) = self.deferred_add_of(plan).await
+        {
+            outcomes.push(if remaining.is_some() { Outcome::Stale } else { Outcome::Applied });
+        }
+        saved.settle(outcomes.as_deref());
+        result
+    }
+}

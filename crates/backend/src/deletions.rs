@@ -1,0 +1,83 @@
+//! Lists the jobs and deferred adds that each kind of plan deletes.
+
+use crate::saved::named_job;
+use crate::{
+    AddJob, ChangeJobs, CleanJobs, Consequence, Job, JobChange, JobState, Key, ListedJob, Loss, PurgeQueue, QueueName,
+    ReleaseKeys, RemoveFlow, Target,
+};
+
+type Rows<'a> = Box<dyn Iterator<Item = Job> + Send + 'a>;
+
+/// A plan that can delete work.
+pub trait Deletions: Sync {
+    /// Returns the deleted jobs. `links.has_deferred_add` is set if a deferred add is deleted too, or for a gone job instead.
+    fn deletions(&self) -> Rows<'_>;
+}
+
+pub(crate) fn with_deferred_add(mut job: Job, has_deferred_add: bool) -> Job {
+    job.links.has_deferred_add = has_deferred_add;
+    job
+}
+
+pub(crate) fn of_target(target: &Target<Job>) -> Job {
+    with_deferred_add(target.job.clone(), target.consequences.contains(&Consequence::DeletesDeferredAdd))
+}
+
+pub(crate) fn of_listed(queue: &QueueName, job: &ListedJob) -> Job {
+    with_deferred_add(named_job(queue, &job.id, job.state), job.has_deferred_add)
+}
+
+/// Returns the row that stands for a key's deferred add.
+pub(crate) fn of_key(key: &Key) -> Job {
+    let owner = key.owner.as_ref().map_or("", |owner| &owner.id);
+    let job = Job { key: Some(key.key.clone()), ..named_job(&key.queue, owner, JobState::Gone) };
+    with_deferred_add(job, key.has_deferred_add)
+}
+
+impl Deletions for ChangeJobs {
+    fn deletions(&self) -> Rows<'_> {
+        let targets = if self.change == JobChange::Remove { &self.targets[..] } else { &[] };
+        Box::new(targets.iter().map(of_target))
+    }
+}
+
+impl Deletions for CleanJobs {
+    fn deletions(&self) -> Rows<'_> {
+        Box::new(self.targets.iter().map(of_target))
+    }
+}
+
+impl Deletions for PurgeQueue {
+    fn deletions(&self) -> Rows<'_> {
+        Box::new(self.jobs.iter().map(|job| of_listed(&self.queue, job)))
+    }
+}
+
+impl Deletions for RemoveFlow {
+    fn deletions(&self) -> Rows<'_> {
+        Box::new(self.jobs.iter().map(|job| with_deferred_add(job.clone(), self.with_deferred_add.contains(&job.id))))
+    }
+}
+
+impl Deletions for ReleaseKeys {
+    fn deletions(&self) -> Rows<'_> {
+        let keys = if self.drop_deferred { &self.keys[..] } else { &[] };
+        Box::new(keys.iter().map(of_key))
+    }
+}
+
+impl Deletions for AddJob {
+    fn deletions(&self) -> Rows<'_> {
+        let held = self.prediction.held.as_ref();
+        Box::new(self.prediction.losses.iter().filter_map(move |loss| match loss {
+            Loss::Owner(_) | Loss::OwnerUnderRule(_) => {
+                // BullMQ also replaces a delayed job that has only reused the owner's ID.
+                let state = Some(held?.owner.as_ref()?.state).filter(|state| state.is_unfinished());
+                Some(Job { state: state.unwrap_or(JobState::Delayed), ..of_key(held?) })
+            }
+            Loss::DeferredAdd(_) => held.map(of_key),
+            Loss::FinishedJob(id, state) => Some(named_job(&self.request.queue, id, *state)),
+            Loss::KeyTtl => None,
+        }))
+    }
+}

@@ -1,0 +1,269 @@
+//! The copies that are saved before a job is deleted (docs/removed-jobs.md).
+
+use crate::budget::BATCH_SIZE;
+use crate::{
+    AddRequest, Backend, BoxFuture, Content, Error, ErrorKind, Guarded, Job, JobState, Key, QueueIdentity, QueueName,
+    QueueSystem, Result, format_bytes,
+};
+use onceover_engine::model::job_spec::Payload;
+use std::sync::Arc;
+
+/// The largest payload that is saved. One [read](crate::Writer::read_copies) also ends once it has this many bytes.
+pub const COPY_BYTES_MAX: u64 = 8 * 1024 * 1024;
+/// The estimated size of a copy without its payload.
+const ROW_BYTES: u64 = 512;
+
+tokio::task_local! {
+    static STORE: Arc<dyn CopyStore>;
+}
+
+/// Runs one command or request. [`Guarded`] saves to `store` whatever it deletes meanwhile, and deletes no work outside this function.
+pub async fn with_store<T>(store: Arc<dyn CopyStore>, request: impl Future<Output = T>) -> T {
+    STORE.scope(store, request).await
+}
+
+pub(crate) fn current_store() -> Result<Arc<dyn CopyStore>> {
+    STORE.try_with(Arc::clone).map_err(|_| Error::new(ErrorKind::Other, "This request cannot save removed jobs."))
+}
+
+/// Stores the copies of one change. Errors are complete sentences.
+pub trait CopyStore: Send + Sync {
+    /// Says how long copies are kept, as in "for 7 days". Returns `None` if the user has turned them off.
+    fn retention(&self) -> Option<&'static str>;
+
+    /// Returns the free space in bytes, and the error for a copy that exceeds it.
+    fn room(&self) -> Result<(u64, String), String>;
+
+    /// Stores copies whose removal is about to be sent, and returns the number of each. `now` is the server's time.
+    fn save(&self, copies: &[JobCopy], order: ListOrder, now: i64) -> Vec<Result<i64, String>>;
+
+    /// Records what became of the jobs of one batch, with the results of saving them.
+    fn settle(&self, jobs: Vec<(Result<i64, String>, Fate)>);
+
+    /// Counts removed jobs, whether or not they have copies.
+    fn record_progress(&self, removed: u64);
+
+    fn record_release(&self, key: &Key);
+}
+
+/// What a removal did to a job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fate {
+    Removed,
+    Kept,
+    Unknown,
+}
+
+/// How the order of a plan's jobs relates to the order in which workers would take them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ListOrder {
+    NextFirst,
+    NextLast,
+    Unknown,
+}
+
+/// All that is needed to show a job and to add it again.
+#[derive(Clone, Debug, Default)]
+pub struct JobCopy {
+    /// The payload is loaded.
+    pub job: Job,
+    /// See [`AddRequest::options`].
+    pub options: String,
+    pub packed: Option<Payload>,
+    /// What keeps the job from being added to its server on its own.
+    pub tie: Option<Tie>,
+    pub is_deferred_add: bool,
+    pub is_lifo: bool,
+    /// The time by which the server orders the job.
+    pub queued_at: i64,
+    /// Orders the jobs with the same `queued_at`, before their IDs do. `None` if only the order of a list shows that.
+    pub rank: Option<i64>,
+    /// The [`Job::data_digest`] of the job's row.
+    pub digest: Option<String>,
+}
+
+/// What is known about a saved copy. Scripts rely on these field names.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct CopyFacts {
+    /// The ID of the change that removed the job.
+    pub change: String,
+    /// Whether the server has confirmed the removal.
+    pub is_confirmed: bool,
+    /// Whether the copy certainly comes from the connected server.
+    pub is_same_server: bool,
+    /// The job that the last confirmed replay created.
+    pub brought_back_as: Option<String>,
+}
+
+/// What a job belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::EnumString, strum::Display)]
+#[strum(serialize_all = "lowercase")]
+pub enum Tie {
+    Flow,
+    Schedule,
+    Group,
+}
+
+/// A copy, `None` if the job does not exist, or why this job cannot be read.
+pub type CopyRead = Result<Option<JobCopy>>;
+
+impl JobCopy {
+    /// Creates the copy of the add that is deferred under `key`.
+    pub fn of_deferred_add(request: AddRequest, key: &str) -> JobCopy {
+        let job = Job {
+            queue: request.queue,
+            id: format!("deferred:{key}"),
+            name: request.job.name,
+            key: Some(key.to_owned()),
+            data: request.job.data.into(),
+            ..Job::default()
+        };
+        let options = request.options.unwrap_or_default();
+        JobCopy {
+            job,
+            options,
+            packed: request.packed,
+            is_deferred_add: true,
+            queued_at: i64::MAX,
+            ..JobCopy::default()
+        }
+    }
+
+    /// Estimates the space that the copy takes.
+    pub fn bytes(&self) -> u64 {
+        let texts = self.job.error.iter().chain([&self.job.data]).map(|text| text.known_text().len()).sum::<usize>();
+        ROW_BYTES + (texts + self.options.len() + self.packed.as_ref().map_or(0, |packed| packed.len())) as u64
+    }
+}
+
+/// Fails if a payload is too large to be saved.
+pub fn check_size(bytes: u64) -> Result<u64> {
+    if bytes > COPY_BYTES_MAX {
+        let message = format!("Payloads above {} are not saved.", format_bytes(COPY_BYTES_MAX));
+        return Err(Error::new(ErrorKind::TooLarge, message));
+    }
+    Ok(bytes)
+}
+
+/// Returns whether deleting a job in this state loses work.
+pub(crate) fn needs_copy(state: JobState) -> bool {
+    !matches!(state, JobState::Completed | JobState::Gone)
+}
+
+/// Returns the row for a job of which nothing else is known.
+pub fn named_job(queue: &QueueName, id: &str, state: JobState) -> Job {
+    Job { queue: queue.clone(), id: id.to_owned(), state, data: Content::not_loaded(None), ..Job::default() }
+}
+
+/// What a change is expected to save.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Forecast {
+    /// See [`CopyStore::retention`].
+    pub retention: Option<&'static str>,
+    pub saved: u64,
+    pub unsaved: u64,
+    /// The completed jobs, which get no copies.
+    pub completed: u64,
+    /// Why the first unsaved job cannot be saved.
+    pub cause: Option<String>,
+}
+
+impl Forecast {
+    fn count(&mut self, bytes: Result<u64>, room: &mut (u64, String)) {
+        match bytes {
+            Ok(bytes) if bytes + ROW_BYTES <= room.0 => {
+                room.0 -= bytes + ROW_BYTES;
+                self.saved += 1;
+            }
+            other => {
+                self.unsaved += 1;
+                self.cause.get_or_insert_with(|| other.map_or_else(|error| error.message, |_| room.1.clone()));
+            }
+        }
+    }
+}
+
+impl Guarded {
+    /// Returns the IDs by which the server can be recognized at another address.
+    pub fn server_ids(&self) -> Vec<String> {
+        self.backend.server_ids()
+    }
+
+    /// Marks a Redis database of the local server. Its copies name queues by their local IDs, as the command line does.
+    #[must_use]
+    pub fn in_local_database(mut self, database: u8) -> Guarded {
+        self.local_system = Some(QueueSystem::BullMq { database });
+        self
+    }
+
+    pub(crate) fn saved_name(&self, queue: &QueueName) -> QueueName {
+        let Some(system) = self.local_system else { return queue.clone() };
+        QueueName { prefix: None, name: system.local_id(queue.id()).into_owned() }
+    }
+
+    /// Returns this backend's name for the queue of a copy.
+    pub fn queue_of_copy(&self, queue: &QueueName) -> QueueName {
+        if self.local_system.is_some() { QueueIdentity::parse(&queue.name).name } else { queue.clone() }
+    }
+
+    /// Predicts how many of a plan's [`Deletions`](crate::Deletions) can be saved. Reads sizes, but no payloads.
+    pub fn forecast_copies<'a>(&'a self, plan: &'a dyn crate::Deletions) -> BoxFuture<'a, Forecast> {
+        Box::pin(async move {
+            let Ok(store) = current_store() else { return Forecast::default() };
+            let mut forecast = Forecast { retention: store.retention(), ..Forecast::default() };
+            let mut deletions = plan.deletions();
+            let mut room = None;
+            // A MessagePack payload is also stored as text.
+            let forms = if self.system().is_on_redis() { 1 } else { 2 };
+            loop {
+                let mut jobs: Vec<Job> = deletions.by_ref().take(BATCH_SIZE).collect();
+                if jobs.is_empty() {
+                    return forecast;
+                }
+                forecast.completed += jobs.iter().filter(|job| job.state == JobState::Completed).count() as u64;
+                let mut sizes = vec![Ok(0); jobs.iter().filter(|job| job.links.has_deferred_add).count()];
+                jobs.retain(|job| needs_copy(job.state));
+                if forecast.retention.is_none() {
+                    forecast.unsaved += (sizes.len() + jobs.len()) as u64;
+                    continue;
+                }
+                let measured = self.read(self.backend.payload_sizes(&jobs)).await;
+                sizes.extend(measured.unwrap_or_else(|error| vec![Err(error); jobs.len()]));
+                for bytes in sizes {
+                    let room = room.get_or_insert_with(|| store.room().unwrap_or_else(|cause| (0, cause)));
+                    forecast.count(bytes.and_then(check_size).map(|bytes| forms * bytes), room);
+                }
+            }
+        })
+    }
+
+    /// Reads a job exactly as it is stored.
+    pub async fn read_copy(&self, job: &Job) -> CopyRead {
+        self.read(self.backend.read_copies(std::slice::from_ref(job))).await?.pop().unwrap_or(Ok(None))
+    }
+
+    /// Returns whether the server still has the very job or deferred add that was copied.
+    pub fn still_has<'a>(&'a self, copy: &'a JobCopy) -> BoxFuture<'a, Result<bool>> {
+        Box::pin(async move {
+            let job = Job { queue: self.queue_of_copy(&copy.job.queue), ..copy.job.clone() };
+            if !copy.is_deferred_add {
+                return Ok(self.read_copy(&job).await?.is_some_and(|now| now.job.added_at == job.added_at));
+            }
+            let key = match self.key(&job.queue.to_string(), job.key.as_deref().unwrap_or_default()).await {
+                // The queue no longer exists.
+                Err(error) if error.kind == ErrorKind::InvalidInput => None,
+                key => key?,
+            };
+            let Some(key) = key.filter(|key| key.has_deferred_add) else { return Ok(false) };
+            let deferred = self.read(self.backend.read_deferred_add(&crate::deletions::of_key(&key))).await?;
+            Ok(deferred.is_some_and(|now| now.job.data == job.data))
+        })
+    }
+
+    /// Returns the add of a copy, without its ties to other jobs. It keeps the job's due time. `now` is the server's time.
+    pub fn request_of_copy(&self, copy: &JobCopy, now: i64) -> Result<AddRequest> {
+        let request = self.backend.request_of_copy(copy, now)?;
+        Ok(AddRequest { queue: self.queue_of_copy(&copy.job.queue), job_added_at: copy.job.added_at, ..request })
+    }
+}

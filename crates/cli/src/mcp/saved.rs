@@ -1,0 +1,50 @@
+//! Brings back saved jobs, and reports those that a tool has saved.
+
+use crate::mcp::McpServer;
+use crate::mcp::guard::{Guard, with_warnings};
+use crate::mcp::response::{Response, error_message};
+use crate::{removed, saved};
+use onceover_actions::saved::{BringBack, text};
+use onceover_args::saved::SavedOptions;
+use serde_json::json;
+
+impl McpServer {
+    pub(super) async fn bring_back(&self, options: SavedOptions, guard: &Guard) -> Response {
+        let copies = removed::open(&self.backend, &self.archive, &options, self.recorder.as_deref())
+            .await
+            .map_err(error_message)?;
+        let plan = BringBack::plan(&copies, false).await.map_err(error_message)?;
+        let warnings = plan.warnings();
+        if plan.total() == 0 {
+            return Err(with_warnings(&plan.summary(), &warnings));
+        }
+        if let Some(response) = guard.intercept(&saved::preview(&plan), &plan.version(), &warnings) {
+            return response;
+        }
+        if plan.is_unverified && !guard.has_plan() {
+            return Err(format!(
+                "Nothing was changed. {} To go ahead, call the tool with preview first.",
+                text::UNVERIFIED
+            ));
+        }
+        let sent = plan.apply(&copies, &|_, _| {}).await;
+        match &sent.error {
+            Some(error) => Err(format!("{} {error}", sent.message())),
+            None if sent.added == 0 => Err(sent.message()),
+            None => Ok(self.with_receipt(with_warnings(&sent.message(), &warnings))),
+        }
+    }
+
+    /// Appends how to bring back what this call has deleted.
+    pub(super) fn with_receipt(&self, mut response: String) -> String {
+        match saved::last_saved(&self.archive) {
+            Some((job, true)) => {
+                let call = json!({ "queue": job.queue.to_string(), "change": self.archive.change });
+                response += &format!("\nA copy was saved. To bring it back:\n  replay_add {call}");
+            }
+            Some((_, false)) => response += "\nA copy was saved. To read it, call show_job with removed.",
+            None => {}
+        }
+        with_warnings(&response, text::unsaved_warning(&self.archive.receipt()).as_slice())
+    }
+}

@@ -1,0 +1,160 @@
+//! Finds removed jobs for commands and MCP: in a broker's add log, and among the saved copies.
+
+use crate::recorder::Recorder;
+use onceover_actions::saved::{self, Copies, storage};
+use onceover_activity::saved::{Archive, SavedJob, Selection};
+use onceover_args::saved::SavedOptions;
+use onceover_backend::{
+    Backend, Error, ErrorKind, Job, JobDetail, JobsQuery, NameMatch, Omission, Page, Pages, System, async_trait,
+};
+use onceover_connect::AllQueues;
+use onceover_views::text::visible;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::sync::Arc;
+
+/// Selects copies, and checks those whose removal was interrupted. With a recorder, they can be brought back.
+pub async fn open(
+    server: &AllQueues,
+    archive: &Arc<Archive>,
+    options: &SavedOptions,
+    recorder: Option<&Recorder>,
+) -> Result<Copies, Error> {
+    let selection = Selection {
+        id: options.id.clone(),
+        change: options.change.clone(),
+        ..saved::select(archive, options.queue.as_deref())?
+    };
+    let systems: BTreeSet<_> = selection.queues.iter().map(|queue| saved::system_of(&queue.name)).collect();
+    let mut backends = BTreeMap::new();
+    for system in systems {
+        let backend = match server.backend(system).await {
+            // A link cannot reach a broker's BullMQ queues, but their copies can still be read.
+            Err(error) if error.kind == ErrorKind::Forbidden => continue,
+            backend => backend?,
+        };
+        backends.insert(system, recorder.map(|recorder| recorder.writable(&backend)).unwrap_or(backend));
+    }
+    let mut copies = Copies { archive: Arc::clone(archive), selection, backends };
+    copies.check_unsettled().await?;
+    if let (Some(queue), Some(_)) = (&options.queue, &options.id) {
+        copies.selection.number = newest_in_one_queue(&copies, queue)?;
+    }
+    Ok(copies)
+}
+
+/// Job IDs repeat across prefixes and libraries, so a name that fits several queues is an error.
+fn newest_in_one_queue(copies: &Copies, typed: &str) -> Result<Option<i64>, Error> {
+    let mut newest = BTreeMap::new();
+    for queue in &copies.selection.queues {
+        let selection = Selection { queues: vec![queue.clone()], ..copies.selection.clone() };
+        if let Some(job) = copies.archive.page(&selection, i64::MAX).map_err(storage)?.first() {
+            let number = newest.entry(&queue.name).or_insert(job.number);
+            *number = job.number.max(*number);
+        }
+    }
+    let exact = newest.iter().find(|(queue, _)| queue.match_name(typed).is_some_and(|found| found <= NameMatch::Exact));
+    if exact.is_none() && newest.len() > 1 {
+        let names: Vec<String> = newest.keys().map(|queue| visible(&queue.to_string())).collect();
+        let message = format!("Several queues had a job with this ID. Name one of them: {}.", names.join(", "));
+        return Err(Error::new(ErrorKind::InvalidInput, message));
+    }
+    Ok(exact.or(newest.first_key_value()).map(|(_, number)| *number))
+}
+
+/// Returns the newest copy of a job.
+pub async fn find_copy(
+    server: &AllQueues,
+    archive: &Arc<Archive>,
+    queue: &str,
+    id: &str,
+) -> Result<Option<SavedJob>, Error> {
+    let options = SavedOptions { queue: Some(queue.to_owned()), id: Some(id.to_owned()), ..SavedOptions::default() };
+    open(server, archive, &options, None).await?.newest()
+}
+
+/// Returns a removed job's records from the add log, unless only a copy has its payload. The text has the notes about that copy.
+pub async fn find(
+    server: &AllQueues,
+    archive: &Arc<Archive>,
+    queue: &str,
+    id: &str,
+) -> Result<(Vec<JobDetail>, Option<String>), Error> {
+    let logged = if server.system() == System::Onceover { server.removed_job(queue, id).await? } else { Vec::new() };
+    if !logged.iter().any(|detail| detail.job.data.is_loaded())
+        && let Some(copy) = find_copy(server, archive, queue, id).await?
+        && logged.iter().all(|detail| detail.job.added_at <= copy.copy.job.removed_at)
+    {
+        return Ok((vec![saved::detail(&copy)], saved::text::notes(&copy)));
+    }
+    Ok((logged, None))
+}
+
+pub fn not_found(queue: &str, id: &str) -> String {
+    format!("No removed job {} was found in {}.", visible(id), visible(queue))
+}
+
+/// Lists the add log's removed jobs, and then the copies of other jobs.
+pub struct RemovedPages {
+    log: Option<Box<dyn Pages<Job>>>,
+    omissions: Vec<Omission>,
+    copies: Copies,
+    query: JobsQuery,
+    /// The copies whose jobs came from the log.
+    listed: HashSet<i64>,
+    before: i64,
+}
+
+impl RemovedPages {
+    pub async fn open(
+        server: &AllQueues,
+        archive: &Arc<Archive>,
+        query: JobsQuery,
+        change: Option<String>,
+    ) -> Result<Box<dyn Pages<Job>>, Error> {
+        let log = (server.system() == System::Onceover && change.is_none()).then(|| server.jobs(query.clone()));
+        let options = SavedOptions { queue: query.queue.clone(), change, ..SavedOptions::default() };
+        let copies = open(server, archive, &options, None).await?;
+        Ok(Box::new(RemovedPages {
+            log,
+            omissions: Vec::new(),
+            copies,
+            query,
+            listed: HashSet::new(),
+            before: i64::MAX,
+        }))
+    }
+}
+
+#[async_trait]
+impl Pages<Job> for RemovedPages {
+    async fn next(&mut self) -> Result<Option<Page<Job>>, Error> {
+        if let Some(log) = &mut self.log {
+            let page = log.next().await?;
+            self.omissions = log.omissions();
+            if let Some(page) = page {
+                let whole: Vec<Job> = page.rows.iter().filter(|job| job.data.is_loaded()).cloned().collect();
+                self.listed.extend(self.copies.archive.numbers_of(&self.copies.selection, &whole).map_err(storage)?);
+                return Ok(Some(page));
+            }
+            self.log = None;
+        }
+        let page = self.copies.page(self.before)?;
+        let Some(last) = page.last() else { return Ok(None) };
+        self.before = last.number;
+        let mut rows = Vec::new();
+        for saved in page {
+            let job = saved.row();
+            if !self.listed.contains(&saved.number)
+                && self.query.includes_state(job.state)
+                && self.query.decide(&job) == Some(true)
+            {
+                rows.push(job);
+            }
+        }
+        Ok(Some(Page { rows, scanned: 0, total: None }))
+    }
+
+    fn omissions(&self) -> Vec<Omission> {
+        self.omissions.clone()
+    }
+}

@@ -1,0 +1,221 @@
+//! The commands that bring back or erase saved jobs, and `onceoverd replay --local`.
+
+use crate::change::exit_code;
+use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
+use crate::recorder::Recorder;
+use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, removed};
+use onceover_actions::adds::{self, AddReport};
+use onceover_actions::saved::{self, BringBack, LocalReplay, storage, text};
+use onceover_activity::saved::{Archive, SavedJobs, Selection};
+use onceover_args::saved::{LocalReplayOptions, SavedOptions};
+use onceover_backend::{Backend, Deletions, Error, ErrorKind, Guarded, Job, System};
+use onceover_broker::common::config::default_data_folder;
+use onceover_connect::{AllQueues, ServerUrl};
+use onceover_terminal as terminal;
+use onceover_views::text::words::count;
+use onceover_views::text::{plural, shell, visible};
+use serde_json::json;
+use std::sync::Arc;
+use std::time::Duration;
+
+const SAMPLE_BYTES_MAX: usize = 60;
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Returns whether a saved connection to this server has turned copies off. Only the default data folder is searched.
+pub fn is_turned_off(address: &ServerUrl) -> bool {
+    let folder = default_data_folder(|name| std::env::var(name).ok());
+    let Some(Ok(text)) = folder.map(|folder| std::fs::read_to_string(folder.join("connections.json"))) else {
+        return false;
+    };
+    let file: serde_json::Value = serde_json::from_str(text.trim_start_matches('\u{feff}')).unwrap_or_default();
+    file["connections"].as_array().into_iter().flatten().any(|saved| {
+        let url = ServerUrl::parse(saved["address"].as_str().unwrap_or_default());
+        saved["savesJobs"] == false && url.is_ok_and(|url| url.is_same_server(address))
+    })
+}
+
+/// Prints what a plan will save.
+pub async fn print_forecast(backend: &Guarded, plan: &dyn Deletions) {
+    match text::forecast(backend, plan).await {
+        Some(forecast) if forecast.is_warning => terminal::warn(&forecast.text),
+        Some(forecast) => note(forecast.text),
+        None => {}
+    }
+}
+
+/// Runs a change, and shows how many of its jobs are done.
+pub async fn with_progress<T>(archive: &Archive, total: u64, change: impl Future<Output = T>) -> T {
+    let before = archive.receipt().applied;
+    let mut change = std::pin::pin!(change);
+    loop {
+        progress(&format!("{} of {}", count(archive.receipt().applied - before), plural(total, "job")));
+        if let Ok(result) = tokio::time::timeout(PROGRESS_INTERVAL, &mut change).await {
+            return result;
+        }
+    }
+}
+
+/// Returns the last job that a command or tool has saved, and whether it can be brought back.
+pub fn last_saved(archive: &Archive) -> Option<(Job, bool)> {
+    if archive.receipt().saved == 0 {
+        return None;
+    }
+    let selection = Selection { change: Some(archive.change.clone()), ..saved::select(archive, None).ok()? };
+    let page = archive.page(&selection, i64::MAX).ok()?;
+    let can_return = (page.len() as u64) < archive.receipt().saved || page.iter().any(|saved| saved.copy.tie.is_none());
+    Some((page.into_iter().next()?.copy.job, can_return))
+}
+
+/// Says what a command has saved, and how to bring it back.
+pub fn print_receipt(archive: &Archive, address: &ServerUrl) {
+    let receipt = archive.receipt();
+    if let Some(warning) = text::unsaved_warning(&receipt) {
+        terminal::warn(&warning);
+    }
+    let Some((job, can_return)) = last_saved(archive) else { return };
+    let queue = job.queue.to_string();
+    let flags = [("queue", &*queue), ("change", &*archive.change)];
+    let Some(command) = shell::flags_only(if can_return { "replay" } else { "jobs" }, &address.arguments(), &flags)
+    else {
+        return;
+    };
+    let jobs = plural(receipt.saved, "job");
+    let pronoun = if receipt.saved == 1 { "it" } else { "them" };
+    if can_return {
+        note(format!("Saved a copy of {jobs}. To bring {pronoun} back:\n  {command}"));
+    } else {
+        note(format!("Saved a copy of {jobs}. To read {pronoun}:\n  {command} --removed --json"));
+    }
+}
+
+/// Returns the lines of a preview, without its warnings.
+pub fn preview(plan: &BringBack) -> String {
+    let bytes = if plan.total() == 1 { PROMPT_BYTES_MAX } else { SAMPLE_BYTES_MAX };
+    let line = |job: &Job| format!("  {} {} {}", visible(&job.id), visible(&job.name), excerpt(&job.data, bytes));
+    let mut lines: Vec<String> = plan.sample.iter().map(line).collect();
+    if plan.total() > lines.len() as u64 {
+        lines.push(format!("  and {} more", count(plan.total() - lines.len() as u64)));
+    }
+    lines.push(plan.summary());
+    lines.join("\n")
+}
+
+pub async fn bring_back(
+    server: &AllQueues,
+    archive: &Arc<Archive>,
+    args: &SavedOptions,
+    recorder: Option<&Recorder>,
+) -> Result<u8, Error> {
+    let queue = args.queue.as_deref().unwrap_or_default();
+    let copies = removed::open(server, archive, args, recorder).await?;
+    progress("Checking the saved jobs…");
+    let plan = BringBack::plan(&copies, args.again).await?;
+    note(format!("Bring back to {} on {}\n{}", visible(queue), server.title(), preview(&plan)));
+    for warning in plan.warnings() {
+        terminal::warn(&warning);
+    }
+    if plan.total() == 0 {
+        let reason = if plan.has_replayed && plan.left_out() == 0 {
+            "The jobs were already brought back.".to_owned()
+        } else {
+            plan.summary()
+        };
+        recorder.inspect(|recorder| recorder.explain_refusal(&reason));
+        if plan.has_replayed {
+            note("To add such jobs a second time, pass --again.");
+        } else if plan.left_out() == 0
+            && let Some(id) = &args.id
+            && let Some(seq) = adds::newest_creator(server, queue, id).await
+        {
+            note(format!(
+                "Add #{seq} created the last job with this ID. To replay that add, pass --add {seq} instead."
+            ));
+        }
+        return Ok(CHANGED);
+    }
+    if args.yes && plan.is_unverified && !args.same_server {
+        note("Nothing was added. If this is the right server, pass --same-server, or confirm without --yes.");
+        return Ok(CHANGED);
+    }
+    if !args.yes && !is_confirmed(&format!("Bring back {}?", plural(plan.total(), "job"))) {
+        return Ok(FAILURE);
+    }
+    let print = |job: &Job, report: &AddReport| print_add(args.json, job, report);
+    let sent = with_progress(archive, plan.total(), plan.apply(&copies, &print)).await;
+    note(sent.message());
+    sent.error.map_or(Ok(if sent.left_out + sent.skipped > 0 { CHANGED } else { 0 }), Err)
+}
+
+fn print_add(json: bool, job: &Job, report: &AddReport) {
+    let row = json!({ "id": job.id, "decision": report.result.decision.as_str(), "job": report.result.job });
+    print_result(json, &job.queue.in_json(row));
+}
+
+pub fn erase(
+    server: &AllQueues,
+    archive: &Archive,
+    args: SavedOptions,
+    recorder: Option<&Recorder>,
+) -> Result<u8, Error> {
+    let selection = Selection { id: args.id, change: args.change, ..saved::select(archive, args.queue.as_deref())? };
+    let jobs = archive.count(&selection).map_err(storage)?;
+    note(format!("{} from {} will be erased from this computer.", plural(jobs, "saved job"), server.title()));
+    if server.system() == System::Onceover {
+        note("The broker's add log keeps its own records. To erase those, use Clear log in its UI.");
+    }
+    if jobs > 0 && !args.yes && !is_confirmed("Erase the copies?") {
+        return Ok(FAILURE);
+    }
+    recorder.inspect(|recorder| recorder.start());
+    let erased = archive.erase(&selection).map_err(storage)?;
+    print_result(args.json, &json!({ "erased": erased }));
+    note(format!("Erased {}.", plural(erased, "saved job")));
+    Ok(0)
+}
+
+pub async fn replay_locally(
+    local: &AllQueues,
+    args: &LocalReplayOptions,
+    recorder: Option<&Recorder>,
+) -> Result<u8, Error> {
+    let source = crate::open(&args.source, None).await?;
+    if local.system() != System::Onceover || local.server_ids() == source.server_ids() {
+        let message = format!(
+            "{} is not a separate Onceover broker. Pass the local broker's port with --local-port.",
+            local.title()
+        );
+        return Err(Error::new(ErrorKind::InvalidInput, message));
+    }
+    let copy = if args.is_removed {
+        let archive = Archive::new(&SavedJobs::from_env());
+        archive.set_server(saved::server_key(&args.source, source.server_ids()));
+        removed::find_copy(&source, &archive, &args.queue, &args.id).await?.map(|saved| saved.copy)
+    } else {
+        let (named, _) = source.for_change(&args.queue).await?;
+        match onceover_actions::jobs::find(&named.backend, &named.queue, &args.id).await {
+            Ok(detail) => named.backend.read_copy(&detail.job).await?,
+            Err(error) => return exit_code(error),
+        }
+    };
+    let Some(copy) = copy else {
+        note(removed::not_found(&args.queue, &args.id));
+        return Ok(CHANGED);
+    };
+    let job = Job { queue: saved::local_queue(&copy.job.queue), ..copy.job.clone() };
+    let backend = local.backend(saved::system_of(&job.queue)).await?;
+    let backend = recorder.map(|recorder| recorder.writable(&backend)).unwrap_or(backend);
+    let LocalReplay { plan, summary, warnings } = LocalReplay::plan(&backend, copy).await?;
+    note(format!("Job {} from {} to {}", visible(&job.id), source.title(), local.title()));
+    note(format!("{} {}\n{summary}", visible(&job.name), excerpt(&job.data, PROMPT_BYTES_MAX)));
+    for warning in warnings {
+        terminal::warn(&warning);
+    }
+    if !args.yes && !is_confirmed("Replay on the local broker?") {
+        return Ok(FAILURE);
+    }
+    adds::send(&backend, plan).await.map_or_else(exit_code, |report| {
+        print_add(args.json, &job, &report);
+        note(&report.message);
+        Ok(if report.is_created || report.is_deferred { 0 } else { CHANGED })
+    })
+}

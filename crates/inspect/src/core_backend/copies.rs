@@ -1,0 +1,71 @@
+//! Reads jobs and deferred adds exactly as they are stored.
+
+use crate::core_backend::{failure, job, read};
+use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, Tie};
+use onceover_backend::{Job, Result};
+use onceover_backend_bunqueue::Push;
+use onceover_broker::{BrokerHandle, CoreView};
+use onceover_engine::model::ids::JobId;
+use onceover_views::compose::send::command;
+
+fn ids(jobs: &[Job]) -> Vec<JobId> {
+    jobs.iter().map(|job| JobId::parse(&job.id)).collect()
+}
+
+pub async fn payload_sizes(broker: &BrokerHandle, jobs: &[Job]) -> Result<Vec<Result<u64>>> {
+    let ids = ids(jobs);
+    read(broker, move |core| {
+        let size = |id: &JobId| {
+            let Some(job) = core.engine.job_by_id(id) else { return Ok(0) };
+            let data = core.payload_of(job).map_err(|error| failure(format!("Cannot read a payload: {error}.")))?;
+            Ok(data.map_or(0, |data| data.len() as u64))
+        };
+        ids.iter().map(size).collect()
+    })
+    .await
+}
+
+pub async fn read_jobs(broker: &BrokerHandle, jobs: &[Job]) -> Result<Vec<CopyRead>> {
+    let ids = ids(jobs);
+    read(broker, move |core| {
+        let mut copies = Vec::new();
+        let mut bytes = 0;
+        for id in &ids {
+            let copy = copy_of(core, id);
+            bytes += copy.iter().flatten().map(JobCopy::bytes).sum::<u64>();
+            copies.push(copy);
+            if bytes > COPY_BYTES_MAX {
+                break;
+            }
+        }
+        copies
+    })
+    .await
+}
+
+fn copy_of(core: &CoreView<'_>, id: &JobId) -> CopyRead {
+    let Some(job) = core.engine.job_by_id(id) else { return Ok(None) };
+    let data = core.payload_of(job).map_err(|error| failure(format!("Cannot read a payload: {error}.")))?;
+    let is_in_flow = job.parent_id().is_some() || !job.children_ids().is_empty() || !job.depends_on().is_empty();
+    let mut fields = CoreView::rebuilt_fields(job, command);
+    if job.priority != job.spec.priority {
+        fields["priority"] = job.priority.into();
+    }
+    Ok(Some(JobCopy {
+        tie: if is_in_flow { Some(Tie::Flow) } else { job.repeats().then_some(Tie::Schedule) },
+        queued_at: job.run_at.0,
+        rank: job.generation.0.try_into().ok(),
+        ..Push { fields, data }.into_copy(job::describe(core, job).0.job)?
+    }))
+}
+
+pub async fn read_deferred_add(broker: &BrokerHandle, owner: &Job) -> CopyRead {
+    let id = JobId::parse(&owner.id);
+    read(broker, move |core| {
+        let owner = core.engine.job_by_id(&id)?;
+        let add = owner.rare()?.deferred_add.as_deref()?;
+        let push = Push { fields: onceover_wire::json::to_json_value(&command(add)), data: add.data.clone() };
+        Some(JobCopy::of_deferred_add(push.into_original().request, owner.dedup_key.as_deref().unwrap_or_default()))
+    })
+    .await
+}

@@ -1,0 +1,299 @@
+//! Answers the UI's requests about saved copies, for the local broker and for connections.
+
+use crate::Inspector;
+use crate::inspector::error;
+use crate::query::core_access::read_core;
+use onceover_actions::saved::{self, BringBack, Copies, LocalReplay, storage};
+use onceover_actions::ui::{self, Applied, RowSource};
+use onceover_activity::Ending;
+use onceover_activity::saved::{Archive, SavedJob, SavedJobs, Selection, ServerKey};
+use onceover_backend::{AddJob, Backend, BoxFuture, Capability, ErrorKind, Guarded, Plan, QueueSystem, WriteAccess};
+use onceover_backend_view::Connection;
+use onceover_broker::BrokerStatus;
+use onceover_connect::ServerUrl;
+use onceover_views::api::request::SavedRequest;
+use onceover_views::api::result::{Outcome, bad_request, done, not_found, refused};
+use onceover_views::api::view::{
+    Action, ActionResult, ApiError, ApiErrorCode, ChangePreview, RefusalCode, Reply, Text,
+};
+use onceover_views::query::plan_store::{PlanStore, Subject};
+use onceover_views::rows::flow::node;
+use onceover_views::text::plan::joined;
+use onceover_views::text::words::{code, count, plural};
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::{Arc, Weak};
+
+/// Starts the ID of a copy, and the cursor of their list.
+pub(crate) const PREFIX: &str = "saved:";
+const REDIS_DATABASES: i64 = 16;
+
+/// Clones share the plans and the running changes.
+#[derive(Clone, Default)]
+pub(crate) struct SavedState {
+    pub store: SavedJobs,
+    pub logged: crate::saved_list::LoggedCopies,
+    /// Each with the IDs of the server that it was made for.
+    plans: PlanStore<(BringBack, Vec<String>)>,
+    local_plans: PlanStore<(QueueSystem, Plan<AddJob>)>,
+    running: Arc<Mutex<HashMap<String, Weak<Archive>>>>,
+}
+
+/// The server of one request, and its copies.
+#[derive(Clone, Copy)]
+pub(crate) struct SavedSource<'a> {
+    pub inspector: &'a Inspector,
+    /// `None` for the local broker.
+    pub connection: Option<&'a Connection>,
+    pub archive: &'a Arc<Archive>,
+}
+
+impl Inspector {
+    /// Prepares the copies of one request.
+    pub(crate) fn open_archive(&self, at: Option<&str>, plan: Option<&str>, may_save: bool) -> Arc<Archive> {
+        let is_off = may_save && at.is_some_and(|address| !self.connections().saves_jobs(address));
+        let archive = Archive::new(&self.saved.store.clone().turned_off(is_off));
+        if let Some(plan) = plan {
+            let mut running = self.saved.running.lock();
+            running.retain(|_, archive| archive.strong_count() > 0);
+            running.insert(plan.to_owned(), Arc::downgrade(&archive));
+        }
+        archive
+    }
+
+    pub(crate) async fn local_key(&self) -> Result<ServerKey, ApiError> {
+        let broker = self.broker()?;
+        if self.saved.store.is_in_memory() {
+            // A reset leaves nothing of an ephemeral broker's jobs.
+            return Ok(ServerKey { address: broker.data_id(), database: 0, ids: vec![broker.data_id()] });
+        }
+        let id = read_core(broker, |core| core.server_id()).await?;
+        Ok(ServerKey { address: self.logged_server().address, database: 0, ids: vec![id] })
+    }
+
+    /// Erases the copies of the local broker's jobs, including those that a command has removed through a `redis://` address.
+    pub(crate) fn erase_local_copies(&self, archive: &Archive) -> Result<u64, ApiError> {
+        let mut selection = saved::select(archive, None)?;
+        if let BrokerStatus::Listening { addr } = self.broker()?.status()
+            && let Ok(url) = ServerUrl::parse(&format!("redis://127.0.0.1:{}", addr.port()))
+        {
+            for database in 0..REDIS_DATABASES {
+                let key = ServerKey { database, ..saved::server_key(&url, Vec::new()) };
+                selection.queues.extend(archive.queues_of(&key).map_err(storage)?);
+            }
+        }
+        Ok(archive.erase(&selection).map_err(storage)?)
+    }
+
+    async fn local_backend(&self, system: QueueSystem) -> Result<Guarded, ApiError> {
+        let backend = match system {
+            QueueSystem::Bunqueue => self.rows()?.backend().share(),
+            QueueSystem::BullMq { database } => self.local_server()?.database(database).await?.backend.share(),
+        };
+        if self.writable_broker().is_ok() {
+            backend.set_write_access(WriteAccess::Always);
+        }
+        Ok(backend)
+    }
+}
+
+/// Completes the result of a change with what it has saved.
+pub(crate) fn add_receipt(result: &mut ActionResult, archive: &Archive) {
+    let receipt = archive.receipt();
+    result.saved_change = (receipt.saved > 0).then(|| archive.change.clone());
+    result.detail = joined(result.detail.take().into_iter().chain(saved::text::unsaved_warning(&receipt)));
+}
+
+fn whole(text: String) -> Reply {
+    Reply::Text(Text { bytes: text.len() as u64, text, complete: true })
+}
+
+fn missing_plan() -> ApiError {
+    bad_request("plan: must be the ID that a preview returned")
+}
+
+impl<'a> SavedSource<'a> {
+    pub fn handle(self, request: SavedRequest, plan: Option<&'a str>) -> BoxFuture<'a, Result<Reply, ApiError>> {
+        Box::pin(async move {
+            let mut result = match request {
+                SavedRequest::SavedCopy { id } => {
+                    return Ok(Reply::Job(Box::new(self.detail(&self.find(&id).await?)?)));
+                }
+                SavedRequest::SavedCopyData { id } => {
+                    return Ok(whole(self.find(&id).await?.copy.job.data.known_text().to_owned()));
+                }
+                SavedRequest::BringBackPreview { id } => return self.preview(&id).await.map(Reply::ChangePreview),
+                SavedRequest::ReplayLocallyPreview { id } => {
+                    return self.preview_local(&id).await.map(Reply::ChangePreview);
+                }
+                SavedRequest::ErasePreview { queue, change } => {
+                    return self.preview_erasure(queue.as_deref(), change).map(Reply::ChangePreview);
+                }
+                SavedRequest::ChangeProgress { of } => {
+                    let archive = self.inspector.saved.running.lock().get(&of).and_then(Weak::upgrade);
+                    let applied = archive.map_or(0, |archive| archive.receipt().applied);
+                    return Ok(whole(if applied == 0 {
+                        String::new()
+                    } else {
+                        format!("{} done so far.", count(applied))
+                    }));
+                }
+                _ if self.inspector.settings.read_only() => {
+                    return Err(error(ApiErrorCode::ReadOnly, "Changes are not allowed in read-only mode."));
+                }
+                SavedRequest::BringBack { id } => self.bring_back(&id, plan).await?,
+                SavedRequest::ReplayLocally { id } => self.replay_locally(&id, plan).await?,
+                SavedRequest::EraseSavedJobs { queue, change } => {
+                    let erased = self.archive.erase(&self.listed(queue.as_deref(), change)?).map_err(storage)?;
+                    done(format!("Erased {}.", plural(erased, "saved job")))
+                }
+            };
+            if let Some(connection) = self.connection {
+                connection.cache().revision += 1;
+            }
+            result.revision = self.rows()?.snapshot().revision;
+            Ok(result.into())
+        })
+    }
+
+    pub fn rows(self) -> Result<&'a dyn RowSource, ApiError> {
+        match self.connection {
+            Some(connection) => Ok(connection),
+            None => Ok(self.inspector.rows()?),
+        }
+    }
+
+    pub async fn open(self, selection: Selection) -> Result<Copies, ApiError> {
+        let mut backends = BTreeMap::new();
+        if let Some(connection) = self.connection {
+            let backend = connection.backend.share();
+            backend.set_write_access(connection.backend.write_access());
+            backends.insert(QueueSystem::default(), backend);
+        } else {
+            let systems: BTreeSet<_> = selection.queues.iter().map(|queue| saved::system_of(&queue.name)).collect();
+            for system in systems {
+                backends.insert(system, self.inspector.local_backend(system).await?);
+            }
+        }
+        let copies = Copies { archive: Arc::clone(self.archive), selection, backends };
+        copies.check_unsettled().await?;
+        Ok(copies)
+    }
+
+    /// Selects one copy, or those of a change.
+    async fn select(self, id: &str) -> Result<Copies, ApiError> {
+        let mut selection = saved::select(self.archive, None)?;
+        match id.strip_prefix(PREFIX).and_then(|number| number.parse().ok()) {
+            Some(number) => selection.number = Some(number),
+            None => selection.change = Some(id.to_owned()),
+        }
+        self.open(selection).await
+    }
+
+    async fn find(self, id: &str) -> Result<SavedJob, ApiError> {
+        self.select(id)
+            .await?
+            .newest()?
+            .ok_or_else(|| not_found("The saved copy has expired or was erased.".to_owned()))
+    }
+
+    async fn preview(self, id: &str) -> Result<ChangePreview, ApiError> {
+        let copies = self.select(id).await?;
+        let plan = BringBack::plan(&copies, copies.selection.number.is_some()).await?;
+        if plan.total() == 0 {
+            return Err(error(ApiErrorCode::Refused, [vec![plan.summary()], plan.warnings()].concat().join(" ")));
+        }
+        let server = self.rows()?.backend().server_ids();
+        Ok(ChangePreview {
+            text: plan.summary(),
+            deleted: plan.sample.iter().map(|job| node(job, self.job_id(job), job.queue.id().into_owned())).collect(),
+            deleted_total: plan.total(),
+            warning: joined(plan.warnings()),
+            plan: Some(self.inspector.saved.plans.insert(
+                Subject::job(Action::Replay, id),
+                plan.total() as usize,
+                (plan, server),
+            )),
+        })
+    }
+
+    async fn bring_back(self, id: &str, plan: Option<&str>) -> Outcome {
+        let rows = self.rows()?;
+        // The plan remains available until changes are allowed.
+        rows.backend().check_write(Capability::Add)?;
+        let (plan, server) =
+            self.inspector.saved.plans.take(plan, &Subject::job(Action::Replay, id))?.ok_or_else(missing_plan)?;
+        if server != rows.backend().server_ids() {
+            return Err(onceover_backend::Error::server_changed().into());
+        }
+        let copies = self.select(id).await?;
+        let queues: BTreeSet<_> = plan.sample.iter().map(|job| job.queue.clone()).collect();
+        let progress = plan.apply(&copies, &|_, _| {}).await;
+        if let Some(connection) = self.connection {
+            for queue in &queues {
+                connection.refresh(Applied::Queue(queue)).await;
+            }
+            connection.record_own_change();
+        } else {
+            self.inspector.local_server()?.invalidate();
+        }
+        let result = match &progress.error {
+            Some(error) => refused(RefusalCode::NotPossible, format!("{} {error}", progress.message())),
+            None if progress.skipped > 0 => refused(RefusalCode::Changed, progress.message()),
+            None => done(progress.message()),
+        };
+        let is_unconfirmed = progress.error.is_some_and(|error| error.kind == ErrorKind::Unconfirmed);
+        Ok(ActionResult { ending: Some(Ending::of_items(progress.added, !result.ok, is_unconfirmed)), ..result })
+    }
+
+    async fn preview_local(self, id: &str) -> Result<ChangePreview, ApiError> {
+        self.inspector.writable_broker()?;
+        let connection = self.connection.ok_or_else(|| bad_request("at: must be a server address"))?;
+        let gone = || not_found("The job no longer exists.".to_owned());
+        let copy = if id.starts_with(PREFIX) && !id.contains('/') {
+            self.find(id).await?.copy
+        } else {
+            let job = connection.find_jobs(vec![id.to_owned()], true).await?.jobs.pop().ok_or_else(gone)?;
+            connection.backend.read_copy(&job).await?.ok_or_else(gone)?
+        };
+        let system = saved::system_of(&saved::local_queue(&copy.job.queue));
+        let local = self.inspector.local_backend(system).await?;
+        let LocalReplay { plan, mut summary, warnings } = LocalReplay::plan(&local, copy).await?;
+        if let BrokerStatus::Listening { addr } = self.inspector.broker()?.status() {
+            summary += &format!(
+                " Connect a {} worker to `{addr}`.",
+                if local.system().is_on_redis() { "BullMQ or Bull" } else { "bunqueue" }
+            );
+        }
+        let plan = self.inspector.saved.local_plans.insert(Subject::job(Action::Replay, id), 1, (system, plan));
+        Ok(ChangePreview { text: summary, warning: joined(warnings), plan: Some(plan), ..ChangePreview::default() })
+    }
+
+    async fn replay_locally(self, id: &str, plan: Option<&str>) -> Outcome {
+        let stored = self.inspector.saved.local_plans.take(plan, &Subject::job(Action::Replay, id))?;
+        let (system, plan) = stored.ok_or_else(missing_plan)?;
+        let sent = onceover_actions::adds::send(&self.inspector.local_backend(system).await?, plan).await;
+        self.inspector.local_server()?.invalidate();
+        sent.map_or_else(ui::failed_change, |report| {
+            let ending = Some(Ending::of_add(&report.result.job, report.is_created));
+            Ok(ActionResult { ending, ..done(format!("Sent to the local broker. {}", report.message)) })
+        })
+    }
+
+    fn preview_erasure(self, queue: Option<&str>, change: Option<String>) -> Result<ChangePreview, ApiError> {
+        let scope = queue.map_or_else(|| if change.is_some() { "one change" } else { "all queues" }.to_owned(), code);
+        let jobs = plural(self.archive.count(&self.listed(queue, change)?).map_err(storage)?, "saved job");
+        let mut text = format!("{jobs} from {scope} will be erased from this computer. This cannot be undone.");
+        if self.connection.is_none() {
+            text += " The add log keeps its own records until you clear it.";
+        }
+        Ok(ChangePreview { text, ..ChangePreview::default() })
+    }
+
+    /// Selects the copies that the Removed tab lists for a queue's ID and a change.
+    pub fn listed(self, id: Option<&str>, change: Option<String>) -> Result<Selection, ApiError> {
+        let mut selection = Selection { change, ..saved::select(self.archive, None)? };
+        selection.queues.retain(|queue| id.is_none_or(|id| id == queue.name.id() || id == queue.name.to_string()));
+        Ok(selection)
+    }
+}
