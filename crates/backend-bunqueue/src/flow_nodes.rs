@@ -14,7 +14,9 @@ impl Client {
         let mut nodes = Vec::with_capacity(ids.len());
         for id in ids {
             nodes.push(match self.detail(id).await? {
-                Some(detail) => node(detail),
+                Some(JobDetail { job, parent, children, may_fail, .. }) => {
+                    FlowNode { may_fail, ..flow_node(job, parent, children) }
+                }
                 None => FlowNode::lone(id.clone(), Job { id: id.clone(), ..Job::default() }),
             });
         }
@@ -22,8 +24,8 @@ impl Client {
     }
 }
 
-fn node(detail: JobDetail) -> FlowNode {
-    let JobDetail { job, parent, children, may_fail, .. } = detail;
+/// Links a job to its parent, children and dependencies. The caller adds what it knows about which of them are still awaited.
+pub fn flow_node(job: Job, parent: Option<String>, children: Vec<String>) -> FlowNode {
     let names = children.into_iter().chain(job.links.depends_on.iter().cloned());
     FlowNode {
         name: job.id.clone(),
@@ -31,7 +33,7 @@ fn node(detail: JobDetail) -> FlowNode {
         parent: parent.filter(|parent| !job.links.depends_on.contains(parent) && !is_pending(&JobId::parse(parent))),
         links: names.map(|name| FlowLink { name, kind: LinkKind::Dependency, is_pending: None }).collect(),
         has_more_links: false,
-        may_fail,
+        may_fail: false,
         job: job.truncated(ERROR_BYTES),
     }
 }

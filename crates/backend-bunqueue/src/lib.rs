@@ -50,6 +50,7 @@ pub use crate::backend::BrokerBackend;
 pub use crate::cache::Row;
 pub use crate::connection::Connection;
 pub use crate::dependencies::{DEPENDENCIES_MAX, refresh_limit};
+pub use crate::flow_nodes::flow_node;
 pub use crate::flow_push::FlowPush;
 pub use crate::identity::Identity;
 pub use crate::job_list::JobList;

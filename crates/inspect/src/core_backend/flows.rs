@@ -2,11 +2,11 @@
 
 use crate::core_backend::jobs::{apply_plan, describe};
 use crate::core_backend::read;
-use onceover_backend::{self as backend, Content, FlowLink, FlowNode, LinkKind, Outcome, Result};
+use onceover_backend::{self as backend, FlowNode, Outcome, Result};
+use onceover_backend_bunqueue::flow_node;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::PlannedChange;
 use onceover_engine::model::ids::JobId;
-use onceover_views::query::job_errors::last_error_message;
 use onceover_views::query::limits::FLOW_JOBS_MAX;
 use std::collections::HashSet;
 
@@ -19,25 +19,12 @@ fn node(core: &CoreView<'_>, id: String) -> FlowNode {
         return FlowNode::lone(id.clone(), backend::Job { id, ..backend::Job::default() });
     };
     let pending: HashSet<&JobId> = core.engine.waits_for(job.generation).into_iter().collect();
-    let link = |id: &JobId| FlowLink {
-        name: id.to_string(),
-        kind: LinkKind::Dependency,
-        is_pending: Some(pending.contains(id)),
-    };
-    // In a chain, a step's parent ID names the previous step, which is a dependency.
-    let parent = job.parent_id().filter(|parent| !job.is_parent_pending() && !job.depends_on().contains(parent));
-    let row = backend::Job {
-        name: job.spec.name.to_string(),
-        added_at: Some(job.created_at.0),
-        finished_at: job.completed_at.map(|at| at.0),
-        error: last_error_message(job).map(Content::from),
-        ..describe(core, job)
-    };
-    FlowNode {
-        parent: parent.map(ToString::to_string),
-        links: job.children_ids().iter().chain(job.depends_on()).map(link).collect(),
-        ..FlowNode::lone(id, row)
+    let children = job.children_ids().iter().map(ToString::to_string).collect();
+    let mut node = flow_node(describe(core, job), job.parent_id().map(ToString::to_string), children);
+    for link in &mut node.links {
+        link.is_pending = Some(pending.contains(&JobId::parse(&link.name)));
     }
+    node
 }
 
 pub async fn dependents(broker: &BrokerHandle, ids: Vec<String>) -> Result<Vec<Vec<String>>> {

@@ -1,7 +1,8 @@
 //! Describes one bunqueue job as a backend would.
 
-use crate::core_backend::{queued, read};
+use crate::core_backend::{jobs, queued, read};
 use crate::jobs::{allowed, detail, row};
+use crate::query::data::job_data;
 use crate::query::key_alerts::KeyInspector;
 use crate::query::local_queue;
 use onceover_actions::ui::details::job::OpenedJob;
@@ -16,7 +17,6 @@ use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::job_state::JobState as State;
 use onceover_engine::model::limits::TIMELINE_MAX;
 use onceover_views::api::view::Action;
-use onceover_views::query::job_errors::{finish_time, last_error_message};
 use onceover_wire::markers::with_current_markers;
 
 const CHILDREN_MAX: usize = 1_000;
@@ -60,7 +60,7 @@ fn first_wait(job: &Job) -> FirstWait {
 
 /// Returns the payload separately. The options, the result and the log are not loaded, because JSON cannot express them exactly.
 pub fn describe(core: &CoreView<'_>, job: &Job) -> (JobDetail, Option<Payload>) {
-    let (mut row, mut data) = queued::describe(core, job);
+    let mut data = job_data(core, job.generation);
     // The payload of a finished job is not in memory.
     if job.changed_links().is_some()
         && let Some(stored) = data.clone()
@@ -69,18 +69,11 @@ pub fn describe(core: &CoreView<'_>, job: &Job) -> (JobDetail, Option<Payload>) 
     {
         data = Some(as_sent);
     }
-    row.links.depends_on = job.depends_on().iter().take(CHILDREN_MAX).map(ToString::to_string).collect();
     let (runs, omitted_runs) = runs(core, job);
     let stack = job.rare().map(|rare| rare.stacktrace.join("\n")).filter(|stack| !stack.is_empty());
     let detail = JobDetail {
-        job: backend::Job {
-            counts_only_failures: true,
-            priority: Some(job.priority.into()),
-            started_at: job.started_at.map(|at| at.0),
-            finished_at: (!job.is_live()).then(|| finish_time(job).0),
-            error: last_error_message(job).map(Content::from),
-            ..row
-        },
+        // The history shows a backoff that has ended, too.
+        job: backend::Job { runs_at: Some(job.run_at.0), ..jobs::describe(core, job) },
         options: Content::not_loaded(None),
         result: (!matches!(job.result, Blob::Absent)).then(|| Content::not_loaded(None)),
         progress: Some(job.progress.to_string().into()),

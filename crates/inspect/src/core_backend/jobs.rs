@@ -4,8 +4,8 @@ use crate::core_backend::{failure, read, write};
 use crate::jobs::allowed::refusal;
 use crate::query::local_key;
 use onceover_backend::{
-    self as backend, Consequence, JobAction, JobChange, JobLinks, JobState, Outcome, QueueName, Result, Target,
-    TwinSearch, WaitingParent,
+    self as backend, Consequence, Content, JobAction, JobChange, JobLinks, JobOrigin, JobState, Outcome, QueueName,
+    Result, RowLinks, Target, TwinSearch, WaitingParent,
 };
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand, PlannedChange, PlannedJob};
@@ -13,6 +13,7 @@ use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_views::api::view::Action;
+use onceover_views::query::job_errors::{finish_time, last_error_message};
 use onceover_views::text::words::backend_state;
 use std::collections::HashSet;
 use std::time::Duration;
@@ -29,19 +30,42 @@ pub(super) fn planned(version: &str, may_affect_flow: bool) -> Result<PlannedJob
     Ok(PlannedJob { generation: Generation(generation), version, may_affect_flow })
 }
 
-/// Returns the fields of a job that a plan needs.
+/// Returns a job's row, without its payload.
 pub fn describe(core: &CoreView<'_>, job: &Job) -> backend::Job {
     let state = backend_state(Some(job.state_name(core.now)));
+    let is_in_series = job.spec.rare.as_ref().is_some_and(|rare| rare.repeat.is_some() || rare.group.is_some());
+    let is_independent = !is_in_series && !core.engine.is_in_flow(job);
     backend::Job {
         queue: local_key::queue(&job.spec.queue),
         id: job.id.to_string(),
+        name: job.spec.name.to_string(),
         state,
+        // The engine requeues a job when its lock expires.
+        is_abandoned: false,
         version: job_version(core, job),
         key: job.dedup_key.as_deref().map(str::to_owned),
+        attempts: Some(job.attempts.into()),
+        counts_only_failures: true,
+        priority: Some(job.priority.into()),
         added_at: Some(job.created_at.0),
         runs_at: (state == JobState::Delayed).then_some(job.run_at.0),
-        links: backend::RowLinks { add_number: Some(job.generation.0), ..backend::RowLinks::default() },
-        ..backend::Job::default()
+        started_at: job.started_at.map(|at| at.0),
+        finished_at: (!job.is_live()).then(|| finish_time(job).0),
+        removed_at: None,
+        error: last_error_message(job).map(Content::from),
+        progress: (state == JobState::Active).then(|| job.progress.to_string().into()),
+        data: Content::not_loaded(None),
+        truncated_digest: None,
+        links: RowLinks {
+            depends_on: job.depends_on().iter().map(ToString::to_string).collect(),
+            repeats: job.repeats(),
+            has_deferred_add: job.has_deferred_add(),
+            stalls: job.stall_count.into(),
+            add_number: Some(job.generation.0),
+            origin: Some(JobOrigin { is_independent, delay_ms: job.spec.delay.0.unsigned_abs() }),
+            options: None,
+            saved: None,
+        },
     }
 }
 

@@ -3,12 +3,9 @@
 use crate::core_backend::{jobs, read};
 use crate::query::data::job_data;
 use onceover_backend::budget::{LARGE_BYTES, ROUND_TRIP_BYTES};
-use onceover_backend::{
-    self as backend, Content, JobOrigin, JobsQuery, Omission, Page, Pages, Result, RowLinks, async_trait,
-};
+use onceover_backend::{self as backend, JobsQuery, Omission, Page, Pages, Result, async_trait};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::Generation;
-use onceover_engine::model::job::Job;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::time::Timestamp;
 use onceover_views::text::words::backend_state;
@@ -81,37 +78,15 @@ fn read_page(core: &CoreView<'_>, wanted: &[Generation]) -> (usize, Vec<(backend
             return (index, found);
         }
         if let Some(job) = core.engine.job_by_generation(*generation) {
-            let (row, data) = describe(core, job);
+            let data = job_data(core, job.generation);
             bytes += data.as_ref().map_or(0, |data| data.len());
-            found.push((row, data));
+            found.push((jobs::describe(core, job), data));
         }
     }
     (wanted.len(), found)
 }
 
-/// The row's payload is not loaded. Pass the result to [`with_data`], which converts the payload off the core thread.
-pub fn describe(core: &CoreView<'_>, job: &Job) -> (backend::Job, Option<Payload>) {
-    let is_linked = job.spec.rare.as_ref().is_some_and(|rare| {
-        rare.parent_id.is_some()
-            || !rare.children_ids.is_empty()
-            || !rare.depends_on.is_empty()
-            || rare.repeat.is_some()
-            || rare.group.is_some()
-    });
-    let is_independent = !is_linked && core.engine.waiting_for(job).next().is_none();
-    let origin = Some(JobOrigin { is_independent, delay_ms: job.spec.delay.0.unsigned_abs() });
-    let row = backend::Job {
-        name: job.spec.name.to_string(),
-        attempts: Some(job.attempts.into()),
-        added_at: Some(job.created_at.0),
-        runs_at: Some(job.run_at.0),
-        data: Content::not_loaded(None),
-        links: RowLinks { origin, ..RowLinks::default() },
-        ..jobs::describe(core, job)
-    };
-    (row, job_data(core, job.generation))
-}
-
+/// Converts a payload for its row. Call this off the core thread.
 pub fn with_data((job, data): (backend::Job, Option<Payload>)) -> backend::Job {
     match data.filter(|data| data.len() <= LARGE_BYTES) {
         Some(data) => backend::Job { data: to_json(&data).into(), ..job },
