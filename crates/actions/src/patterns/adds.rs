@@ -3,7 +3,8 @@
 use super::{counted, ids};
 use onceover_backend::incidental::has_date;
 use onceover_backend::{Add, Backend, Decision, JobState, Result, hash_of, join_list};
-use onceover_views::rows::finding::{Code, Finding, NextStep, Span, quoted};
+use onceover_views::query::filter::quoted;
+use onceover_views::rows::finding::{Code, Finding, NextStep, Span};
 use onceover_views::text::decision::{LONG_ID, mistaken_options, mistakes_sentence, unused_options};
 use onceover_views::text::words::{code, count, plural};
 use std::cmp::Reverse;

@@ -3,7 +3,8 @@
 use super::counted;
 use onceover_backend::runs::EVIDENCE_MS;
 use onceover_backend::{Add, hash_of};
-use onceover_views::rows::finding::{Code, Finding, NextStep, Span, quoted};
+use onceover_views::query::filter::quoted;
+use onceover_views::rows::finding::{Code, Finding, NextStep, Span};
 use onceover_views::text::words::code;
 use std::collections::HashSet;
 

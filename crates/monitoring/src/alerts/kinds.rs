@@ -4,7 +4,8 @@ use onceover_broker::alert_store::LoggedAlert;
 use onceover_views::api::view::{
     AlertCause, AlertEnd, AlertFix, AlertFixAction, AlertKind, KeyAlertCode, PastAlert, Severity,
 };
-use onceover_views::rows::finding::{Code, Finding, NextStep, quoted};
+use onceover_views::query::filter::quoted;
+use onceover_views::rows::finding::{Code, Finding, NextStep};
 use onceover_views::text::words::{plural, queue_name, visible};
 
 pub trait AlertKindExt: Copy {

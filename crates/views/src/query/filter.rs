@@ -334,7 +334,12 @@ pub fn typed_keys(text: &str) -> Vec<String> {
 /// Returns a filter for the key `text`. A list tries it if `text` is not a valid filter, because a key such as `state:CA` must
 /// still be found, and reports the original error only if no row has that key.
 pub fn exact_key_filter(text: &str) -> String {
-    format!("key:=\"{}\"", trim(text).replace('\\', r"\\").replace('"', "\\\""))
+    format!("key:={}", quoted(trim(text)))
+}
+
+/// Quotes a text for a filter.
+pub fn quoted(text: &str) -> String {
+    format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\""))
 }
 
 fn parse_term<F: Copy + PartialEq>(token: &Token, fields: Fields<F>) -> Result<Term<F>, ApiError> {

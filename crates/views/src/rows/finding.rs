@@ -201,11 +201,6 @@ impl Finding {
     }
 }
 
-/// Quotes a text for a filter.
-pub fn quoted(text: &str) -> String {
-    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
-}
-
 /// Returns whether a pattern or a job name says anything about its jobs.
 pub fn is_named(pattern: &str) -> bool {
     !["", "*", "__default__"].contains(&pattern)

@@ -246,8 +246,6 @@ pub enum RefusalCode {
     KeyTaken,
     /// The broker rejected the add. The message is the error that a client receives.
     Rejected,
-    /// The add log retained only part of the payload.
-    PayloadNotKept,
 }
 
 /// Whether an action is currently available.
