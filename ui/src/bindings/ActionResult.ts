@@ -26,4 +26,8 @@ undo: Request | null,
 /**
  * The first 100 items that a bulk action skipped.
  */
-leftAlone: Array<Skipped>, revision: number, };
+leftAlone: Array<Skipped>, 
+/**
+ * The ID under which the action has saved the jobs that it deleted.
+ */
+savedChange?: string, revision: number, };

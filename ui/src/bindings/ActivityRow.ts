@@ -23,4 +23,8 @@ action: string, summary: string, queue: string | null, target: string | null, ou
 /**
  * Why the change was not made, or not completely.
  */
-detail: string | null, };
+detail: string | null, 
+/**
+ * The ID under which the removed jobs were saved.
+ */
+change?: string, };

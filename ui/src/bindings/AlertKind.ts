@@ -3,4 +3,4 @@
 /**
  * The name under which the findings of one or more codes are logged and muted.
  */
-export type AlertKind = "no_worker" | "stuck_keys" | "stuck_job_ids" | "blocked_keys" | "stopped_schedules" | "failures_rise" | "renewed_keys" | "long_wait" | "postponed_jobs" | "worker_gone" | "lease_lost" | "twin" | "stuck_queue" | "missing_value" | "completed_id" | "lost_change" | "queued_copies" | "unknown_option" | "unused_option" | "rejected_adds" | "no_completions" | "starved_key" | "duplicate_schedule" | "long_pause" | "far_future" | "unverified_job_id";
+export type AlertKind = "no_worker" | "stuck_keys" | "stuck_job_ids" | "blocked_keys" | "stopped_schedules" | "failures_rise" | "renewed_keys" | "long_wait" | "postponed_jobs" | "worker_gone" | "lease_lost" | "twin" | "stuck_queue" | "missing_value" | "completed_id" | "lost_change" | "queued_copies" | "unknown_option" | "unused_option" | "rejected_adds" | "no_completions" | "starved_key" | "duplicate_schedule" | "long_pause" | "far_future" | "unverified_job_id" | "thrown_add";

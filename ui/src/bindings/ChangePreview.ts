@@ -10,7 +10,7 @@ export type ChangePreview = {
  */
 text: string, 
 /**
- * The first of the jobs that it deletes.
+ * The first of the jobs that it deletes or brings back.
  */
 deleted: Array<FlowJob>, deletedTotal: number, 
 /**

@@ -13,7 +13,11 @@ id: string | null,
 /**
  * Defaults to the host and port.
  */
-name: string, environment: Environment, readOnly: boolean, useKeychain: boolean, server: ServerFields, 
+name: string, environment: Environment, readOnly: boolean, 
+/**
+ * Whether removed jobs are saved. True by default.
+ */
+savesJobs?: boolean, useKeychain: boolean, server: ServerFields, 
 /**
  * If absent, the password in `pasted` is used, or else one that is already known for the same server.
  */

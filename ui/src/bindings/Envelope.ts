@@ -6,6 +6,7 @@ import type { BrokerQuery } from "./BrokerQuery";
 import type { ConnectionRequest } from "./ConnectionRequest";
 import type { QueueAction } from "./QueueAction";
 import type { QueueQuery } from "./QueueQuery";
+import type { SavedRequest } from "./SavedRequest";
 
 /**
  * A request and the server that it is for.
@@ -22,4 +23,4 @@ plan?: string,
 /**
  * The connection's `epoch` as the user saw it. The request is refused if the server has changed since.
  */
-epoch?: number, } & (QueueQuery | QueueAction | BrokerQuery | BrokerAction | ConnectionRequest | AppRequest | ActivityRequest);
+epoch?: number, } & (QueueQuery | QueueAction | BrokerQuery | BrokerAction | ConnectionRequest | AppRequest | ActivityRequest | SavedRequest);

@@ -40,6 +40,10 @@ unsorted?: string,
  */
 roughlySorted?: string, 
 /**
- * The number of removed jobs that the add log has for the selected queue or for all queues, if the query asks for it.
+ * The number of removed jobs for the selected queue or for all queues, if the query asks for it.
  */
-removed?: number, };
+removed?: number, 
+/**
+ * In a list of removed jobs, the last change that has saved one.
+ */
+savedChange?: string, };

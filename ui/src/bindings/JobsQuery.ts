@@ -10,6 +10,6 @@ export type JobsQuery = { queue: string | null, state: JobState | null, filter: 
  */
 sort?: JobsSort, reverse?: boolean, after: string | null, limit: number, 
 /**
- * Only the local broker has removed jobs.
+ * Lists only the saved jobs that this change removed.
  */
-removed?: RemovedJobs, };
+change?: string, removed?: RemovedJobs, };

@@ -6,8 +6,9 @@ import type { BrokerQuery } from "./BrokerQuery";
 import type { ConnectionRequest } from "./ConnectionRequest";
 import type { QueueAction } from "./QueueAction";
 import type { QueueQuery } from "./QueueQuery";
+import type { SavedRequest } from "./SavedRequest";
 
 /**
  * Any request. Its `type` is unique across the groups.
  */
-export type Request = QueueQuery | QueueAction | BrokerQuery | BrokerAction | ConnectionRequest | AppRequest | ActivityRequest;
+export type Request = QueueQuery | QueueAction | BrokerQuery | BrokerAction | ConnectionRequest | AppRequest | ActivityRequest | SavedRequest;

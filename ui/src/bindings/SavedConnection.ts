@@ -8,6 +8,10 @@ export type SavedConnection = { id: string, name: string, environment: Environme
  */
 readOnly: boolean, 
 /**
+ * Whether removed jobs are saved. True if absent.
+ */
+savesJobs?: boolean, 
+/**
  * Identifies the connection in requests. Unique among saved connections.
  */
 address: string, 
