@@ -62,6 +62,7 @@ def test_each_add_has_its_line_in_every_front_end_after_a_restart(broker, librar
     first, again, thrown = (place("adds.cjs", name) for name in ("first", "again", "thrown"))
     both = f"This add: `adds.cjs:{again['line']}`. The first: `adds.cjs:{first['line']}`."
     assert done.returncode == 3 and "1 not run, 3 rejected). 3 findings." in done.stderr and both in done.stderr, done.stderr
+    assert done.stderr.startswith("Onceover: "), "the hook has made the program print a warning"
     broker.stop()
     broker.start()
 
@@ -114,7 +115,8 @@ def test_source_maps_of_a_compiled_nest_application(broker):
 def test_jest_with_the_setup_line_of_the_manual(broker):
     Path("setup.js").write_text(re.search(r"```js\n(.*)", Path(ROOT, "docs/run.md").read_text())[1])
     Path("package.json").write_text(json.dumps({"jest": {"setupFiles": ["./setup.js"]}}))
-    Path("a.test.js").write_text(f"const {{ queue, flows }} = require('./open.cjs');\ntest('a', async () => {{\nawait queue.add('jest', {{}});\n{CLOSE} }});")
+    start = "const { queue, flows } = require('./open.cjs');"
+    Path("a.test.js").write_text(f"{start}\ntest('a', async () => {{\nawait queue.add('jest', {{}});\n{CLOSE} }});")
     done = run(broker.port, "node", "node_modules/jest/bin/jest.js", LIBRARY="bullmq")
     assert done.returncode == 0, done.stderr
     assert rows(broker, "adds")[0]["callers"][0] == place("a.test.js", "jest")
@@ -132,6 +134,7 @@ def test_an_ignored_error_stays_unhandled_and_is_not_held_against_the_next_comma
     done = run_lines(broker.port, "await queue.add('a', {}, { jobId: 'a-undefined' });", "queue.add('a', {}, { jobId: 'a:b' });")
     assert done.returncode == 1 and "Error: Custom Id cannot contain :" in done.stderr
     assert "2 findings" in done.stderr and "Added at `main.mjs:3`." in done.stderr
+    assert rows(broker, "why", "--queue", "mail", "a:b")[0]["recentAdds"][0]["callers"] == [{"file": "main.mjs", "line": 3}]
     done = run_lines(broker.port, "await queue.add('b', {}, { jobId: 'a-1' });")
     assert (done.returncode, done.stderr) == (0, "Onceover: 1 add (1 pending). No findings.\n")
 
@@ -140,8 +143,23 @@ def test_a_flush_keeps_thrown_adds_and_is_reported(broker):
     flush = "await (await queue.backend.client).flushdb();"
     run_lines(broker.port, "await flows.add({ name: 'a', queueName: 'new', opts: { jobId: 'a:b' } }).catch(() => {});")
     done = run_lines(broker.port, "await queue.add('a', {});", flush)
-    assert "the check is incomplete" in done.stderr and "up to 1 more add" in done.stderr
+    assert done.returncode == 1 and "the check is incomplete" in done.stderr and "up to 1 more add" in done.stderr
     assert [(row["code"], row["queue"]) for row in rows(broker, "check")] == [("thrown-add", "new")]
+
+
+def test_a_process_that_outlives_the_command_runs_and_sends_no_callers(broker):
+    env = json.loads(run(broker.port, "node", "-p", "JSON.stringify(process.env)").stdout)
+    Path("late.mjs").write_text(f"{OPEN} await queue.add('late', {{}}); {CLOSE}")
+    assert execute("node", "late.mjs", **env).returncode == 0
+    assert [add.get("callers") for add in rows(broker, "adds")] == [None]
+
+
+def test_a_hook_folder_that_others_can_write_to_is_refused():
+    folder = Path(f"temporary files/onceover-run-{os.geteuid()}")
+    folder.mkdir()
+    folder.chmod(0o777)
+    done = run(0, "echo", "ran")
+    assert (done.returncode, done.stdout) == (1, "") and "is not a private folder" in done.stderr
 
 
 def test_an_unknown_version_is_left_alone_with_one_warning():
@@ -154,7 +172,8 @@ def test_an_unknown_version_is_left_alone_with_one_warning():
 def test_a_broker_with_a_token(broker):
     refused = run(broker.port, "echo", "ran")
     assert (refused.returncode, refused.stdout) == (1, "") and "AUTH_TOKENS" in refused.stderr
-    Path("url.cjs").write_text("const q = new (require('bullmq6').Queue)('q', { connection: { url: process.env.REDIS_URL } }); q.add('a').then(() => q.close())")
+    Path("url.cjs").write_text("""const queue = new (require('bullmq6').Queue)('mail', { connection: { url: process.env.REDIS_URL } });
+        queue.add('a').then(() => queue.close());""")
     assert run(broker.port, "node", "url.cjs", AUTH_TOKENS="s/cret@1").stderr == "Onceover: 1 add (1 pending). No findings.\n"
 
 
@@ -163,8 +182,8 @@ def test_streams_options_and_exit_codes_pass_through(redis):
     done = run(0, "node", "-e", f"{script}; process.exit(7)", stdin="typed", NODE_OPTIONS="--title=mine")
     assert (done.returncode, done.stdout) == (7, f"typed mine {0o700}\n")
     assert "Web UI: http://" in done.stderr and "No client connected" in done.stderr
-    assert [run(0, *command).returncode for command in (["./missing"], ["./open.cjs"], ["sh", "-c", "kill $$"])] == [127, 126, 143]
-    assert os.listdir("temporary files") == []
+    assert [run(0, *command).returncode for command in (["./missing"], ["./open.cjs"], ["sh", "-c", "kill $$"], ["true"])] == [127, 126, 143, 1]
+    assert list(Path("temporary files").glob("*/*.jsonl")) == []
     refused = run(redis.port, "echo", "ran")
     assert (refused.returncode, refused.stdout) == (1, "") and "is not an Onceover broker" in refused.stderr
 

@@ -31,7 +31,7 @@ pub(crate) struct RunArgs {
     /// Port of the local broker. 0 starts a temporary one on any free port [default: 6789]
     #[arg(long, value_parser = |text: &str| parse_port("--port", text))]
     port: Option<u16>,
-    /// Exit with code 3 if the command succeeds but has a finding
+    /// If the command succeeds, exit with code 3 for a finding, or 1 for an incomplete check
     #[arg(long)]
     check: bool,
     /// Leave out a code, such as queued-copies, or a code in matching queues. Can be repeated

@@ -22,7 +22,7 @@
 <style>
   button {
     display: block;
-    min-height: 24px;
+    padding-bottom: 4px;
     text-align: left;
     overflow-wrap: anywhere;
   }

@@ -90,7 +90,9 @@ impl Facts {
         let id_caveat = self.id_caveat();
         if id_caveat.is_some() {
             self.job_id = None;
-            self.recent.rows.iter_mut().for_each(|adds| adds.retain(|add| add.key.as_ref() == Some(&self.text)));
+            if let Some(adds) = &mut self.recent.rows {
+                adds.retain(|add| add.key.as_ref() == Some(&self.text) || add.trace.client_error().is_some());
+            }
         }
         let context = Context {
             queue: &self.queue,
@@ -113,8 +115,8 @@ impl Facts {
         let mut also = diagnoses.next();
         if let Some(caveat) = id_caveat.filter(|_| diagnosis.kind.is_none()) {
             let (queue, text) = (code(&self.queue.short()), code(&self.text));
-            // Any remaining add shows that the program uses the text as a key.
-            if self.recent.rows.as_ref().is_none_or(Vec::is_empty) {
+            // Any remaining add that was sent shows that the program uses the text as a key.
+            if self.recent.rows.iter().flatten().all(|add| add.trace.client_error().is_some()) {
                 "Not blocked as a key, but not usable as a job ID".clone_into(&mut diagnosis.title);
             }
             diagnosis.explanation =

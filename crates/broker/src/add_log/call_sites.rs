@@ -56,7 +56,7 @@ impl InvalidEntry {
         let Some(error) = self.add.call_site.as_ref().and_then(|site| site.error.as_ref()) else {
             return LoggedAdd::Invalid(Box::new(self));
         };
-        self.text = format!("The client threw an error and sent nothing: {}.", error.trim_end_matches('.'));
+        self.text = format!("The client threw an error and sent nothing: \"{error}\".");
         let queue = QueueIdentity::parse(self.add.queue.as_deref().unwrap_or_default());
         let QueueSystem::BullMq { database } = queue.system else { return LoggedAdd::Invalid(Box::new(self)) };
         LoggedAdd::Scripted(Arc::new(ScriptedAdd {

@@ -43,7 +43,10 @@ impl LocalBroker {
                 Ok((broker, ready)) => {
                     port = ready.port;
                     temporary = Some(broker);
-                    terminal::note(format!("Started a temporary broker on port {port}. Web UI: {}", ready.ui_url));
+                    terminal::note(format!(
+                        "Onceover: Started a temporary broker on port {port}. Web UI: {}",
+                        ready.ui_url
+                    ));
                 }
                 // Another `onceoverd run` was faster.
                 Err(_) if is_listening(port) => {}
@@ -68,7 +71,7 @@ impl LocalBroker {
             return Err(format!("The broker on port {port} is bunqueue or an older Onceover. {OTHER_PORT}").into());
         };
         if !summary.is_port_shared {
-            terminal::warn(&format!("The broker does not serve BullMQ or Bull on port {port}. {OTHER_PORT}"));
+            super::warn(&format!("The broker does not serve BullMQ or Bull on port {port}. {OTHER_PORT}"));
         }
         Ok(LocalBroker { port, address, server, temporary })
     }

@@ -9,7 +9,6 @@ mod signals;
 mod summary;
 
 use crate::FAILURE;
-use crate::check::STUCK;
 use broker::LocalBroker;
 use hook::Hook;
 use onceover_args::run::RunOptions;
@@ -40,8 +39,9 @@ pub fn program(options: &RunOptions) -> u8 {
 
 async fn observe(options: &RunOptions) -> Result<u8> {
     let broker = LocalBroker::open(options).await?;
-    let mut hook = Hook::install(broker.port)?;
-    let variables = [broker.variables(), hook.variables()].concat();
+    let mut hook =
+        Hook::install().map_err(|error| format!("Cannot write the hook: {error}. Set TMPDIR to another folder."))?;
+    let variables = [broker.variables(), hook.variables(broker.port)].concat();
     let has_ended = Cell::new(false);
     let command = async {
         let result = child::run(options, &variables).await;
@@ -66,13 +66,17 @@ async fn observe(options: &RunOptions) -> Result<u8> {
             return Ok(NOT_EXECUTABLE);
         }
     };
-    let verdict = match summary::print(&broker, &hook.run, &options.check).await {
-        Ok(0) => 0,
-        Ok(_) => STUCK,
+    let verdict = match summary::print(&broker, &hook, &options.check).await {
+        Ok(verdict) => verdict,
         Err(error) => {
             terminal::error(PROGRAM, &format!("Cannot check the command's adds. {error}"));
             FAILURE
         }
     };
     Ok(if code == 0 && options.fails_on_finding { verdict } else { code })
+}
+
+/// Names the speaker, because the command writes to the same stream.
+fn warn(text: &str) {
+    terminal::warn(&format!("Onceover: {text}"));
 }

@@ -1,7 +1,7 @@
 //! Tells the adds of one command from the others in a broker's add log, and counts them.
 
-use onceover_backend::Add;
 use onceover_backend::status::AddStatus;
+use onceover_backend::{Add, System};
 use std::collections::BTreeMap;
 
 #[derive(Default)]
@@ -17,12 +17,18 @@ pub struct Scope {
     pub(super) seen: u64,
     /// The adds that clients have made without the hook.
     pub(super) unhooked: u64,
+    /// The library of one of those adds.
+    pub(super) unhooked_system: Option<System>,
     pub(super) rejected: u64,
     /// The command's other adds.
     pub(super) statuses: BTreeMap<AddStatus, u64>,
 }
 
 impl Scope {
+    pub(super) fn own_adds(&self) -> u64 {
+        self.statuses.values().sum::<u64>() + self.rejected
+    }
+
     /// Counts an add, and returns whether it belongs to the command.
     pub fn admit(&mut self, add: &Add) -> bool {
         if add.seq() <= Some(self.after) {
@@ -34,7 +40,10 @@ impl Scope {
         let is_own = match &add.trace.call_site {
             Some(site) => site.run == self.run,
             None => {
-                self.unhooked += u64::from(is_from_program && add.schedule.is_none());
+                if is_from_program && add.schedule.is_none() {
+                    self.unhooked += 1;
+                    self.unhooked_system = add.trace.library.map(|library| library.system);
+                }
                 self.owns_broker
             }
         };

@@ -1,11 +1,13 @@
 //! Prints a command's adds and findings when it has ended.
 
 use super::broker::LocalBroker;
+use super::hook::Hook;
 use super::scope::Scope;
-use crate::check::{lines, report};
+use crate::FAILURE;
+use crate::check::{STUCK, lines, report};
 use onceover_actions::patterns::Weight;
 use onceover_args::check::CheckOptions;
-use onceover_backend::{Error, Instant};
+use onceover_backend::{Error, Instant, System};
 use onceover_connect::AllQueues;
 use onceover_terminal::{self as terminal, Style, Text};
 use onceover_views::rows::finding::Code;
@@ -13,28 +15,28 @@ use onceover_views::text::words::{count, plural};
 use std::time::Duration;
 
 const TIME_LIMIT: Duration = Duration::from_secs(60);
-const OTHER_SERVER: &str =
-    "The program may have used its real Redis. Make it read REDIS_URL, REDIS_HOST and REDIS_PORT, or ONCEOVER_PORT.";
-const SETUP: &str = "Jest and Bun need one line of setup: if (process.env.ONCEOVER_HOOK) require(process.env.ONCEOVER_HOOK)(require, 'bullmq'), or 'bull' or 'bunqueue'.";
+const ADDRESS_FIX: &str = "Take the address from REDIS_URL, REDIS_HOST and REDIS_PORT, or ONCEOVER_PORT.";
 
-/// Returns the number of findings.
-pub async fn print(broker: &LocalBroker, run: &str, options: &CheckOptions) -> Result<usize, Error> {
+/// Returns the exit code for `--check`.
+pub async fn print(broker: &LocalBroker, hook: &Hook, options: &CheckOptions) -> Result<u8, Error> {
+    let guess = if hook.has_other_server { "" } else { " The program may have used its real Redis." };
     let server = AllQueues::open(&broker.address).await?;
     let before = broker.server.broker_summary().cloned().unwrap_or_default();
     let now = server.broker_summary().cloned().unwrap_or_default();
     // The one new connection is our own.
     if now.newest_connection == before.newest_connection + 1 && now.newest_add == before.newest_add {
-        terminal::warn(&format!("No client connected to the broker on port {}. {OTHER_SERVER}", broker.port));
-        return Ok(0);
+        super::warn(&format!("No client connected to the broker on port {}.{guess} {ADDRESS_FIX}", broker.port));
+        return Ok(FAILURE);
     }
     let after = before.newest_add.unwrap_or(0);
-    let mut scope = Scope { run: run.to_owned(), after, owns_broker: broker.temporary.is_some(), ..Scope::default() };
+    let mut scope = Scope { run: hook.run.clone(), after, owns_broker: broker.temporary.is_some(), ..Scope::default() };
     let deadline = Some(Instant::now() + TIME_LIMIT);
     let mut report = report::read_within(&server, &broker.address, options, deadline, Some(&mut scope)).await?;
     // These only show that a job is still waiting.
     report.rows.retain(|row| !matches!(row.finding.code, Code::StarvedKey | Code::PostponedJob));
     let missing = now.newest_add.unwrap_or(0).saturating_sub(after + scope.seen);
-    let is_partial = missing > 0 || report.has_note(Weight::Missing) || (scope.unhooked > 0 && !scope.owns_broker);
+    let has_missed_all = scope.own_adds() == 0 && (scope.unhooked > 0 || hook.has_other_server);
+    let is_partial = missing > 0 || report.has_note(Weight::Missing) || has_missed_all;
     let findings = match report.rows.len() {
         0 if is_partial => "No findings, but the check is incomplete".to_owned(),
         0 => "No findings".to_owned(),
@@ -47,10 +49,17 @@ pub async fn print(broker: &LocalBroker, run: &str, options: &CheckOptions) -> R
         lines::describe(&row.sites).into_iter().for_each(terminal::note);
     }
     for (_, text) in report.notes.iter().filter(|(weight, _)| *weight == Weight::Missing) {
-        terminal::warn(text);
+        super::warn(text);
     }
     warn_of_gaps(&scope, missing);
-    Ok(report.rows.len())
+    if scope.own_adds() + missing == 0 && !scope.owns_broker {
+        super::warn(&format!("Found no adds from the command on this broker.{guess} {ADDRESS_FIX}"));
+    }
+    Ok(match report.rows.len() {
+        0 if is_partial => FAILURE,
+        0 => 0,
+        _ => STUCK,
+    })
 }
 
 fn describe_adds(scope: &Scope) -> String {
@@ -61,21 +70,27 @@ fn describe_adds(scope: &Scope) -> String {
     if scope.rejected > 0 {
         parts.push(format!("{} rejected", count(scope.rejected)));
     }
-    let total = plural(scope.statuses.values().sum::<u64>() + scope.rejected, "add");
+    let total = plural(scope.own_adds(), "add");
     if parts.is_empty() { total } else { format!("{total} ({})", parts.join(", ")) }
 }
 
 fn warn_of_gaps(scope: &Scope, missing: u64) {
     if missing > 0 {
         let adds = plural(missing, "more add");
-        terminal::warn(&format!("Could not check up to {adds}, because of FLUSHDB, a reset, a crash or a size limit."));
+        super::warn(&format!("Could not check up to {adds}, because of FLUSHDB, a reset, a crash or a size limit."));
     }
     if scope.unhooked > 0 {
         let adds = plural(scope.unhooked, "add");
         let doubt =
             if scope.owns_broker { "" } else { " Such adds are left out, because they may be another program's." };
-        terminal::warn(&format!("{adds} arrived without a source line.{doubt} {SETUP}"));
-    } else if !scope.owns_broker && scope.statuses.is_empty() && scope.rejected + missing == 0 {
-        terminal::warn(&format!("The command made no adds on this broker. {OTHER_SERVER}"));
+        let library = match scope.unhooked_system {
+            Some(System::BullMq) => "bullmq",
+            Some(System::Bull) => "bull",
+            Some(System::Bunqueue | System::Onceover) | None => "bunqueue",
+        };
+        super::warn(&format!("{adds} arrived without a source line.{doubt} Jest and Bun need this line of setup:"));
+        terminal::note(format!(
+            "  if (process.env.ONCEOVER_HOOK) require(process.env.ONCEOVER_HOOK)(require, '{library}');"
+        ));
     }
 }

@@ -4,11 +4,10 @@ const { readFileSync } = require('node:fs');
 const { SourceMap } = require('node:module');
 const { isAbsolute, relative, resolve, sep } = require('node:path');
 const { fileURLToPath, pathToFileURL } = require('node:url');
+const { settings } = require('./run.cjs');
 const { isDependency, userFrames } = require('./shared.cjs');
 
-/** @type {{ run: string, port: number, root: string }} */
-const settings = JSON.parse(readFileSync(`${__dirname}/settings.json`, 'utf8'));
-
+const IS_BUN = 'bun' in process.versions;
 const CALLERS_MAX = 5;
 const STACK_FRAMES_MAX = 30;
 const CACHED_STACKS_MAX = 10_000;
@@ -26,7 +25,11 @@ const sourceMaps = new Map();
  */
 function stackId(_error, frames) {
   let id = '';
-  for (const frame of frames) id += `${frame.getFileName()}:${frame.getLineNumber()}:${frame.getColumnNumber()} `;
+  for (const frame of frames) {
+    // Only V8 has the position, which is cheaper than the line.
+    const position = IS_BUN ? `${frame.getLineNumber()}:${frame.getColumnNumber()}` : frame.getPosition();
+    id += `${frame.getFileName()}:${position} `;
+  }
   return id;
 }
 
@@ -40,7 +43,8 @@ function stackAbove(callee, format) {
     Error.stackTraceLimit = STACK_FRAMES_MAX;
     Error.prepareStackTrace = format;
     // Other formatters expect a real error.
-    const holder = format === stackId ? { stack: '' } : new Error();
+    /** @type {{ stack?: string }} */
+    const holder = format === stackId ? {} : new Error();
     Error.captureStackTrace(holder, callee);
     return String(holder.stack);
   } finally {
@@ -56,8 +60,13 @@ function readSourceMap(path) {
     if (!link) return undefined;
     const isInline = link.startsWith('data:');
     const url = new URL(isInline ? '' : link, pathToFileURL(path));
-    const payload = JSON.parse(String(isInline ? Buffer.from(link.slice(link.indexOf(',') + 1), 'base64') : readFileSync(url)));
-    return { map: new SourceMap(payload), base: new URL(payload.sourceRoot ? payload.sourceRoot.replace(/\/?$/, '/') : '', url) };
+    const payload = JSON.parse(
+      String(isInline ? Buffer.from(link.slice(link.indexOf(',') + 1), 'base64') : readFileSync(url)),
+    );
+    return {
+      map: new SourceMap(payload),
+      base: new URL(payload.sourceRoot ? payload.sourceRoot.replace(/\/?$/, '/') : '', url),
+    };
   } catch {
     return undefined;
   }
@@ -72,7 +81,8 @@ function toSource(frame) {
   if (!sourceMaps.has(frame.path)) sourceMaps.set(frame.path, readSourceMap(frame.path));
   const { map, base } = sourceMaps.get(frame.path) ?? {};
   const entry = map?.findEntry(frame.line - 1, frame.column - 1);
-  if (!entry || !('originalSource' in entry) || !entry.originalSource || entry.generatedLine !== frame.line - 1) return frame;
+  if (!entry || !('originalSource' in entry) || !entry.originalSource || entry.generatedLine !== frame.line - 1)
+    return frame;
   const url = new URL(entry.originalSource, base);
   // Bundlers use URLs such as webpack://app/src/main.ts.
   const path = url.protocol === 'file:' ? fileURLToPath(url) : resolve(settings.root, `./${decodeURI(url.pathname)}`);
@@ -98,8 +108,12 @@ function callSite(callee) {
     if (site === undefined) {
       // Tools such as tsx and Jest apply their source maps only to the formatted stack.
       const frames = userFrames(stackAbove(callee, Error.prepareStackTrace)).map(toSource);
-      const own = frames.filter(({ path }) => !isDependency(path)).slice(0, CALLERS_MAX);
-      site = JSON.stringify({ run: settings.run, callers: own.map(({ path, line }) => ({ file: displayPath(path), line })) });
+      const distinct = new Map(frames.map((frame) => [`${frame.path}:${frame.line}`, frame]));
+      const own = [...distinct.values()].filter(({ path }) => !isDependency(path)).slice(0, CALLERS_MAX);
+      site = JSON.stringify({
+        run: settings.run,
+        callers: own.map(({ path, line }) => ({ file: displayPath(path), line })),
+      });
       if (sitesByStack.size >= CACHED_STACKS_MAX) sitesByStack.clear();
       sitesByStack.set(id, site);
     }
@@ -110,4 +124,4 @@ function callSite(callee) {
   }
 }
 
-module.exports = { callSite, settings };
+module.exports = { callSite };

@@ -1,8 +1,8 @@
 // Follows each call of an add method, and reports the calls that fail before anything is sent.
 'use strict';
 const { AsyncLocalStorage } = require('node:async_hooks');
-const { appendFileSync } = require('node:fs');
-const { callSite, settings } = require('./callers.cjs');
+const { callSite } = require('./callers.cjs');
+const { attempt, isRunning, report, reportOnce, settings } = require('./run.cjs');
 const { deduplicationKey } = require('./shared.cjs');
 
 /**
@@ -22,36 +22,10 @@ const THROWN_JOBS_MAX = 1000;
 /** The frames that the hook puts between the program and the library. */
 const HOOK_FRAMES = 2;
 /** Errors with which a connection refuses a command that the library has already passed to it. */
-const NOT_SENT = /^Stream isn't writeable|^Connection pool is closed|^Maximum call stack/;
+const NOT_SENT = /^Stream isn't writeable|^Connection pool is closed/;
 
 /** @type {AsyncLocalStorage<Call>} */
 const calls = new AsyncLocalStorage();
-/** @type {Set<string>} */
-const warnings = new Set();
-
-/**
- * Runs code whose failure the program must not notice.
- * @template T
- * @param {() => T} action
- */
-function attempt(action) {
-  try {
-    return action();
-  } catch {
-    return undefined;
-  }
-}
-
-/** @param {object} message For `onceoverd run`, which follows the file. */
-function report(message) {
-  attempt(() => appendFileSync(`${__dirname}/reports.jsonl`, `${JSON.stringify(message)}\n`));
-}
-
-/** @param {string} warning */
-function warnOnce(warning) {
-  if (!warnings.has(warning)) report({ warning });
-  warnings.add(warning);
-}
 
 /**
  * Returns whether a call goes to the broker that `onceoverd run` has identified.
@@ -60,8 +34,8 @@ function warnOnce(warning) {
 function isForBroker({ library, producer }) {
   const { host, port } = attempt(() => library.address(producer)) ?? {};
   if (!host || !port) return false;
-  if (Number(port) === settings.port && LOOPBACK_HOSTS.includes(host)) return true;
-  warnOnce(`The program adds jobs on ${host}:${port}, not on the broker's port ${settings.port}. Those adds are not checked.`);
+  if (Number(port) === settings.port && LOOPBACK_HOSTS.includes(host)) return isRunning();
+  reportOnce('otherServer', `${host}:${port}`);
   return false;
 }
 
@@ -76,7 +50,9 @@ function currentCall() {
  * @param {unknown} value
  */
 function toText(value) {
-  return value === undefined || value === null ? undefined : Buffer.from(String(value).slice(0, TEXT_LENGTH_MAX)).toString();
+  return value === undefined || value === null
+    ? undefined
+    : Buffer.from(String(value).slice(0, TEXT_LENGTH_MAX)).toString();
 }
 
 /**
@@ -85,7 +61,7 @@ function toText(value) {
  * @param {any} error
  */
 function reportThrown(call, jobs, error) {
-  const message = toText(error?.message ?? error) ?? '';
+  const message = toText(error?.message ?? error)?.replace(/\s+/g, ' ') ?? '';
   // The broker logs its own rejections, and an add whose response was lost may have succeeded.
   if ((call.isSent && !NOT_SENT.test(message)) || !isForBroker(call)) return;
   const site = { ...JSON.parse(call.site), error: message };
@@ -93,7 +69,13 @@ function reportThrown(call, jobs, error) {
     const job = jobs[index] ?? {};
     const options = job.opts ?? {};
     const queue = toText(call.library.queueId(call.producer, job));
-    report({ site, add: { queue, name: toText(job.name), jobId: toText(options.jobId), uniqueKey: toText(deduplicationKey(options)) } });
+    const add = {
+      queue,
+      name: toText(job.name),
+      jobId: toText(options.jobId),
+      uniqueKey: toText(deduplicationKey(options)),
+    };
+    report({ thrown: { add, site } });
     if (Array.isArray(job.children)) jobs.push(...job.children.slice(0, THROWN_JOBS_MAX));
   }
 }
@@ -117,7 +99,10 @@ function hideHookFrames(error) {
  */
 function replaceMethod(target, name, wrap) {
   const original = target[name];
-  const value = Object.defineProperties(wrap(original), { name: { value: original.name }, length: { value: original.length } });
+  const value = Object.defineProperties(wrap(original), {
+    name: { value: original.name },
+    length: { value: original.length },
+  });
   Object.defineProperty(target, name, { value, writable: true, configurable: true });
 }
 
@@ -143,7 +128,7 @@ function observeAdds(library, prototype, name, jobsOf) {
         call.isDone = true;
         return result;
       };
-      attempt(() => library.prepare?.(this));
+      library.prepare?.(this);
       const limit = Error.stackTraceLimit;
       try {
         if (limit > 0) Reflect.set(Error, 'stackTraceLimit', limit + HOOK_FRAMES);
@@ -159,4 +144,4 @@ function observeAdds(library, prototype, name, jobsOf) {
   });
 }
 
-module.exports = { attempt, currentCall, isForBroker, observeAdds, replaceMethod, warnOnce };
+module.exports = { currentCall, isForBroker, observeAdds, replaceMethod };

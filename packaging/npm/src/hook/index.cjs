@@ -1,8 +1,10 @@
 // The hook that `onceoverd run` embeds and preloads (docs/run.md). It is plain JavaScript, so that Cargo can build without TypeScript.
 'use strict';
+const { readFileSync } = require('node:fs');
 const { join } = require('node:path');
-const { attempt, replaceMethod, warnOnce } = require('./calls.cjs');
+const { replaceMethod } = require('./calls.cjs');
 const { LIBRARIES } = require('./libraries.cjs');
+const { attempt, isRunning, reportOnce } = require('./run.cjs');
 
 /** Matches the folder of a library's main file, also under an alias such as `bullmq5`. */
 const MAIN_FOLDER = /^(.*[\\/]node_modules[\\/]bull[^\\/]*)([\\/]dist[\\/]cjs)?$/;
@@ -13,10 +15,11 @@ const MAIN_FOLDER = /^(.*[\\/]node_modules[\\/]bull[^\\/]*)([\\/]dist[\\/]cjs)?$
  * @param {string} id The library's package name or folder.
  */
 function observe(load, id) {
+  if (!isRunning()) return;
   const { name = id, version = '' } = attempt(() => load(`${id}/package.json`)) ?? {};
   const library = LIBRARIES.get(name);
   if (!library?.majors.includes(parseInt(version)) || !attempt(() => library.observe((path) => load(id + path)))) {
-    warnOnce(`Onceover does not recognize ${`${name} ${version}`.trim()}, so its adds have no source lines.`);
+    reportOnce('unknownLibrary', `${name} ${version}`.trim());
   }
 }
 
@@ -24,7 +27,7 @@ function observe(load, id) {
 function observeWhenLoaded(folder) {
   const root = MAIN_FOLDER.exec(folder)?.[1];
   const main = root && require.cache[join(folder, 'index.js')];
-  if (!main || main.loaded || !LIBRARIES.has(require(`${root}/package.json`).name)) return;
+  if (!main || main.loaded || !LIBRARIES.has(JSON.parse(readFileSync(`${root}/package.json`, 'utf8')).name)) return;
   Object.defineProperty(main, 'loaded', {
     get: () => false,
     set(value) {

@@ -88,7 +88,11 @@ function tagScripts(target, name) {
   replaceMethod(target, name, (original) => {
     return function (client, ...args) {
       const call = currentCall();
-      return original.call(this, call && isForBroker(call) ? new Proxy({ client, call }, APPEND_CALL_SITE) : client, ...args);
+      return original.call(
+        this,
+        call && isForBroker(call) ? new Proxy({ client, call }, APPEND_CALL_SITE) : client,
+        ...args,
+      );
     };
   });
 }
@@ -98,7 +102,8 @@ function observeBullMq(load) {
   const { Queue, FlowProducer, RedisQueueBackend, Scripts } = load('');
   const scripts = (RedisQueueBackend ?? Scripts).prototype;
   const send = RedisQueueBackend ? 'addJobToTransaction' : 'addJob';
-  if (!hasMethods(scripts, [send]) || ![Queue, FlowProducer].every((type) => hasMethods(type.prototype, ADD_METHODS))) return false;
+  if (!hasMethods(scripts, [send]) || ![Queue, FlowProducer].every((type) => hasMethods(type.prototype, ADD_METHODS)))
+    return false;
   if (!claim(Queue)) return true;
   const library = redisLibrary(
     (producer) => (producer.backend ?? producer).connection._client,
@@ -122,7 +127,9 @@ function observeBull(load) {
     (queue) => queue.clientInitialized && queue.client,
     (queue) => queue.keyPrefix,
   );
-  observeAdds(library, Queue.prototype, 'add', (args) => singleJob(typeof args[0] === 'string' ? args : ['__default__', ...args]));
+  observeAdds(library, Queue.prototype, 'add', (args) =>
+    singleJob(typeof args[0] === 'string' ? args : ['__default__', ...args]),
+  );
   observeAdds(library, Queue.prototype, 'addBulk', listedJobs);
   tagScripts(scripts, 'addJob');
   return true;
@@ -136,7 +143,7 @@ let batch;
 
 /** @param {any} batcher The prototype of bunqueue's `AddBatcher`. */
 function observeBatches(batcher) {
-  if (!hasMethods(batcher, ['enqueue', 'flushOnce']) || !claim(batcher)) return;
+  if (!claim(batcher) || !hasMethods(batcher, ['enqueue', 'flushOnce'])) return;
   /** @type {WeakMap<object, Call | undefined>} */
   const callsByEntry = new WeakMap();
   replaceMethod(batcher, 'enqueue', (original) => {
@@ -190,7 +197,7 @@ function observeBunqueue(load) {
   const library = {
     address: (producer) => (producer.tcpPool ?? producer.tcp)?.options,
     queueId: (producer, job) => producer.queueKey ?? producer.name ?? job.queueName,
-    prepare: ({ addBatcher }) => addBatcher && observeBatches(Object.getPrototypeOf(addBatcher)),
+    prepare: (queue) => queue?.addBatcher && observeBatches(Object.getPrototypeOf(queue.addBatcher)),
   };
   for (const name of ADD_METHODS) observeAdds(library, Queue.prototype, name, name === 'add' ? singleJob : listedJobs);
   for (const name of BUNQUEUE_FLOW_METHODS) observeAdds(library, FlowProducer.prototype, name, listedJobs);

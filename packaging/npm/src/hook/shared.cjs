@@ -23,9 +23,12 @@ function userFrames(stack) {
   const frames = [];
   for (const text of stack.split('\n')) {
     const [, location, line, column] =
-      /^\s*at .*? \((.+?):(\d+)(?::(\d+))?\)$/.exec(text) ?? /^\s*at (?:async )?(.+?):(\d+)(?::(\d+))?$/.exec(text) ?? [];
+      /^\s*at .*? \((.+?):(\d+)(?::(\d+))?\)$/.exec(text) ??
+      /^\s*at (?:async )?(.+?):(\d+)(?::(\d+))?$/.exec(text) ??
+      [];
     const path = location?.startsWith('file:') ? fileURLToPath(location) : location;
-    if (path && isAbsolute(path) && !isDependency(path)) frames.push({ path, line: Number(line), column: Number(column ?? 1) });
+    if (path && isAbsolute(path) && !isDependency(path))
+      frames.push({ path, line: Number(line), column: Number(column ?? 1) });
   }
   return frames;
 }
