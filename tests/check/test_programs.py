@@ -54,6 +54,7 @@ def test_findings(place):
         same(len(onceoverd(*shlex.split(missing["command"])[1:], "--json")[1].splitlines()), 1)
         if place.is_bull and not place.is_local:
             contains(said, "IDs of completed jobs were not checked")
+        contains(" ".join(said.split()), "The check will fail if no job completes")
         outage = onceoverd("check", address, "--queue", "bug-all-fail", "--max-wait", "1ms")[1]
         contains(outage, "error: no-completions", "6 runs failed with", "service unavailable")
         contains(onceoverd("check", address, "--queue", "bug-retrying-copies", "--max-wait", "1ms")[1], "error: no-completions", "3 runs failed")

@@ -74,7 +74,9 @@ fn common_error(runs: &[&EndedRun]) -> String {
 /// Returns whether the workers are still spending their time on these unsuccessful runs, while a job has been due for too long.
 fn holds_up_backlog(runs: &[&EndedRun], facts: &Facts<'_>) -> bool {
     let recent = || runs.iter().filter(|run| !facts.is_too_long(run.at));
-    let is_late = facts.queue.ready_since(facts.now).is_some_and(|at| facts.is_too_long(at));
+    // Once jobs are put back, the longest wait can be in the middle of the list, where the queue's samples miss it.
+    let waits = [facts.queue.ready_since(facts.now), facts.found.due.began_at];
+    let is_late = waits.into_iter().flatten().any(|at| facts.is_too_long(at));
     let has_progress = facts.queue.timing.progress != Progress::None || recent().any(|run| run.has_progress);
     is_late && runs.len() > 1 && recent().next().is_some() && !has_progress
 }
@@ -143,6 +145,12 @@ pub fn no_completions(facts: &Facts<'_>, status: QueueStatus, judgment: &mut Jud
                 describe(&all.runs)
             );
             judgment.doubt(Code::NoCompletions, Weight::Partial, text);
+        } else if attempts.is_outage() && is_recent {
+            let text = format!(
+                "{} The check will fail if no job completes within the maximum wait.",
+                describe(&attempts.runs)
+            );
+            judgment.doubt(Code::NoCompletions, Weight::None, text);
         }
         judgment.findings.extend(obstacle());
         return;
