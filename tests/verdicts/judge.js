@@ -1,6 +1,6 @@
 // Says which exit codes are right, from what has happened to a world's jobs and from the times that docs/cli.md promises.
 'use strict';
-const { KEY_TTL, TIGHT } = require('./libraries');
+const { ATTEMPTS, KEY_TTL, TIGHT } = require('./libraries');
 const { ENDINGS, MINUTE } = require('./scenario');
 const { CHECK_AT } = require('./world');
 
@@ -54,6 +54,13 @@ function findStuckJob(world, { open, hasWorker, leftAt }) {
 /** Returns whether a job completed in a period before the check. */
 function hasCompleted({ completions }, period) {
   return completions.some(at => at >= CHECK_AT - period && at <= CHECK_AT);
+}
+
+/** Returns whether the worker is only restarting. During a limit's pause or the first job, no server can tell that from a crash. */
+function isPlainRestart(world) {
+  const { mishap, limit, takes } = world.scenario;
+  const isLimited = ['rate', 'tight limiter'].includes(limit);
+  return mishap === 'restarts' && (isLimited ? hasCompleted(world, MINUTE) : takes <= MINUTE || hasCompleted(world, CHECK_AT));
 }
 
 function hasStoppedSchedule({ scenario, tickTimes }) {
@@ -119,24 +126,38 @@ function hasStarvedKey({ adds, scenario }) {
   });
 }
 
+/** Returns whether an attempt that began long before the check never ends. */
+function hasEndlessAttempt({ jobs }) {
+  return [...jobs.values()].some(job => !job.outcome && job.startedAt <= CHECK_AT - PATIENCE && !(job.attemptEndedAt > job.startedAt));
+}
+
+/** Returns whether a program has kept asking for work under the ID of a completed job, and never gets it. */
+function hasSpentId({ adds }) {
+  return adds.some(({ identity, job }) => {
+    if (job?.outcome !== 'completed') return false;
+    const later = adds.filter(add => add.identity === identity && add.at > job.finishedAt);
+    return later.every(add => !add.job) && later.filter(add => add.at <= CHECK_AT).length > 3;
+  });
+}
+
 function keepsTicking({ scenario, tickTimes }) {
   const ticks = tickTimes.filter(at => at <= CHECK_AT);
   const isRecent = ticks.some(at => at >= CHECK_AT - IN_TIME) && scenario.mishap !== 'delayed jobs deleted';
-  return !scenario.schedule || ticks.length >= scenario.scheduleLimit || isRecent;
+  const isInLine = scenario.order === 'fifo' && tickTimes.length > ticks.length;
+  return !scenario.schedule || ticks.length >= scenario.scheduleLimit || isRecent || isInLine;
 }
 
 /** Returns whether work was completing at the time of the check, with nothing left behind for long. */
 function isGettingDone(world, queue, keys) {
   const { scenario, before } = world;
   const mishap = world.mishapAt <= CHECK_AT - IN_TIME ? scenario.mishap : 'none';
-  const hasVictim = /hangs|loses locks/.test(mishap) || (mishap in ENDINGS && Boolean(scenario.identity));
+  const keepsRunning = findUndone(world, IN_TIME).some(job => mishap in ENDINGS || job.attempts > ATTEMPTS);
+  const hasVictim = /hangs|loses locks/.test(mishap) || (keepsRunning && Boolean(scenario.identity));
   const isInLine = scenario.order === 'fifo' || before.open.every(({ readyAt }) => readyAt >= CHECK_AT - IN_TIME);
   const isMoving = hasCompleted(world, IN_TIME) && (queue.truth === 'healthy' || (isInLine && !hasVictim));
   const isOnTime = findUndone(world, IN_TIME).length === 0 && (!scenario.schedule || mishap === 'none');
-  // During a long run or a limit's pause, nothing tells a restart from a crash.
-  const isQuickRestart = scenario.mishap === 'restarts' && scenario.takes <= MINUTE && !['rate', 'tight limiter'].includes(scenario.limit);
   const isServed = before.hasWorker && (scenario.registers || scenario.library !== 'bunqueue' || scenario.mishap !== 'stops fetching');
-  const hasWorker = isServed || isQuickRestart || queue.truth === 'healthy' || (before.open.length === 0 && !scenario.schedule);
+  const hasWorker = isServed || isPlainRestart(world) || queue.truth === 'healthy' || (before.open.length === 0 && !scenario.schedule);
   const mayHoldIds = keys.truth !== 'healthy' || (scenario.identity === 'jobId' && scenario.removeOnComplete === 5);
   const hasBlockedAdd = mayHoldIds && world.adds.some(add => !add.job && add.at <= CHECK_AT);
   return (isMoving || isOnTime || scenario.reportsProgress) && hasWorker && keepsTicking(world) && !hasBlockedAdd;
@@ -150,8 +171,7 @@ function judgeWork(world) {
   const keys = scenario.identity ? judgeKeys(world) : { truth: 'healthy' };
   const doubt = lacksEvidence(scenario) || before.isUnlisted || keys.truth !== 'healthy' ? [1] : [];
   const stuck = { truth: 'stuck', codes: [3, ...doubt] };
-  // Without the events, a connection cannot see the adds that an ID has blocked.
-  if (keys.truth === 'stuck') return { ...stuck, warning: 'unverified-job-id' };
+  if (keys.truth === 'stuck') return stuck;
   if (queue.truth === 'stuck') return { ...stuck, codes: queue.codes };
   const isLate = world.mishapAt <= CHECK_AT - PATIENCE;
   const undone = findUndone(world, PATIENCE).filter(job => !job.blockedAt);
@@ -163,6 +183,8 @@ function judgeWork(world) {
   const isKeyOnly = scenario.identity === 'debounce' || (scenario.mishap === 'one job retries forever' && scenario.identity !== 'key with TTL');
   if (isKeyOnly && isLate && scenario.backoff < IN_TIME && hasStarvedKey(world)) return stuck;
   if (isGettingDone(world, queue, keys)) return { truth: 'healthy', codes: [0, ...doubt] };
+  if (!isOdd && hasEndlessAttempt(world)) return stuck;
+  if (scenario.identity === 'jobId' && hasSpentId(world)) return { ...stuck, warning: 'completed-id' };
   return { truth: 'unclear', codes: [0, 1, 3] };
 }
 

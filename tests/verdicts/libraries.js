@@ -2,6 +2,7 @@
 'use strict';
 const { once } = require('node:events');
 const net = require('node:net');
+const { setTimeout: sleep } = require('node:timers/promises');
 const Redis = require('ioredis');
 const { Packr } = require('msgpackr');
 const { MINUTE } = require('./scenario');
@@ -14,7 +15,18 @@ const ATTEMPTS = 2;
 
 const attemptsOf = ({ mishap }) => (mishap.endsWith('retries forever') ? 1000 : ATTEMPTS);
 
+async function until(what, test) {
+  const deadline = performance.now() + 1000 * Number(process.env.WAIT_TIMEOUT_S ?? 120);
+  while (!(await test())) {
+    if (performance.now() > deadline) throw new Error(`Timed out waiting until ${what}.`);
+    await sleep(10);
+  }
+}
+
 class OnRedis {
+  /** The fields of `CLIENT LIST` that identify the worker's connections. */
+  workerFields = [];
+
   constructor(name, scenario, port) {
     Object.assign(this, { name, scenario, library: require(scenario.library), connection: { host: '127.0.0.1', port } });
     this.redis = new Redis(this.connection);
@@ -71,8 +83,16 @@ class OnRedis {
     return this.queue.pause();
   }
 
+  /** Waits until the broker has noticed, because a clock step renews the locks of a connected worker. */
+  async stopWorker() {
+    await this.worker?.close(true);
+    this.worker = null;
+    const isListed = clients => clients.split(/\s/).some(field => this.workerFields.includes(field));
+    await until(`the worker of ${this.name} has left`, async () => !isListed(await this.redis.client('LIST')));
+  }
+
   async close() {
-    await this.stopWorker();
+    await this.worker?.close(true);
     await Promise.all([this.queue.close(), this.flows?.close(), this.workless?.close(), this.redis.quit()]);
   }
 }
@@ -109,14 +129,11 @@ class BullMq extends OnRedis {
   }
 
   async startWorker() {
-    const { connection, limiter, scenario } = this;
+    const { limiter, scenario } = this;
+    const connection = { ...this.connection, connectionName: `worker-${this.name}` };
+    this.workerFields = [`name=${connection.connectionName}`, `name=bull:${btoa(this.name)}`];
     this.worker = new this.library.Worker(this.name, null, { connection, limiter, maxStalledCount: scenario.maxStalledCount });
     await this.worker.waitUntilReady();
-  }
-
-  async stopWorker() {
-    await this.worker?.close(true);
-    this.worker = null;
   }
 
   async checkStalls() {
@@ -164,11 +181,8 @@ class Bull extends OnRedis {
     this.worker = new this.library(this.name, { redis: this.connection, settings: { maxStalledCount: this.scenario.maxStalledCount } });
     this.worker.updateDelayTimer = async () => {};
     await Promise.all([this.worker._initProcess(), this.worker.setWorkerName()]);
-  }
-
-  async stopWorker() {
-    await this.worker?.close(true);
-    this.worker = null;
+    // Bull 3 gives a producer's connections the same name.
+    this.workerFields = await Promise.all(this.worker.clients.filter(client => client !== this.worker.eclient).map(async client => `id=${await client.client('ID')}`));
   }
 
   async checkStalls() {
@@ -256,9 +270,11 @@ class Bunqueue {
     if (this.scenario.registers) await this.worker.call('RegisterWorker', { name: this.name, queues: [this.name] });
   }
 
+  /** Waits until the broker has requeued the worker's jobs, so that this happens before the next clock step. */
   async stopWorker() {
     await this.worker?.close();
     this.worker = null;
+    await until(`${this.name} has no active job`, async () => (await this.call('GetJobCounts')).counts.active === 0);
   }
 
   async take() {
@@ -279,7 +295,7 @@ class Bunqueue {
   }
 
   async close() {
-    await this.stopWorker();
+    await this.worker?.close();
     await this.wire.close();
   }
 }

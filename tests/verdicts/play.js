@@ -33,8 +33,10 @@ function run(file, args) {
   });
 }
 
+/** Uses a new connection each time, because the broker may close an idle one just as it is reused. */
 async function post(route, body) {
-  const response = await fetch(`${url}/testing/${route}`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
+  const headers = { 'content-type': 'application/json', connection: 'close' };
+  const response = await fetch(`${url}/testing/${route}`, { method: 'POST', headers, body: JSON.stringify(body) });
   if (!response.ok) throw new Error(await response.text());
   return response.json();
 }

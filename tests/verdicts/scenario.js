@@ -19,6 +19,7 @@ const PLAIN = {
   every: MINUTE, burst: 0, takes: 30 * SECOND, concurrency: 3, removeOnComplete: false, removeOnFail: false, order: 'fifo', delay: 0,
   failures: 0, backoff: 0, maxStalledCount: 1e6, mishap: 'none', before: 40 * MINUTE, registers: true, library: 'bullmq5',
 };
+const RESTART_DURING_RUN = { mishap: 'restarts', outage: MINUTE, every: 2 * MINUTE, concurrency: 1, takes: 180 * SECOND };
 /** The first seeds play what is too rare to leave to chance. */
 const CHOSEN = [
   ...Object.keys(ENDINGS).map(mishap => ({ mishap, identity: mishap.startsWith('one') ? 'key' : null })),
@@ -34,6 +35,13 @@ const CHOSEN = [
   { order: 'lifo', concurrency: 1, takes: 180 * SECOND },
   { identity: 'debounce', delay: 20 * MINUTE },
   { takes: 40 * MINUTE, every: 20 * MINUTE, reportsProgress: true },
+  { mishap: 'gives up', before: 10 * MINUTE, every: 30 * SECOND, identity: 'jobId', removeOnComplete: true, library: 'bull4', hidesClients: true },
+  { mishap: 'postpones', before: 25 * MINUTE, burst: 25, concurrency: 1, takes: 180 * SECOND, library: 'bunqueue' },
+  { mishap: 'one job loses locks', before: 6 * MINUTE, delay: 20 * MINUTE, library: 'bull4' },
+  { mishap: 'one job loses locks', before: 6 * MINUTE, burst: 25, concurrency: 1, takes: MINUTE },
+  { ...RESTART_DURING_RUN, library: 'bull4' },
+  { ...RESTART_DURING_RUN, library: 'bunqueue' },
+  { ...RESTART_DURING_RUN, removeOnComplete: true },
 ];
 
 function randomFrom(seed) {

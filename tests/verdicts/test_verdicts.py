@@ -27,16 +27,26 @@ def describe(result):
     return f"seed {result['seed']}, {result['command']}: {result['truth']}, but {fault}\n  {result['said'].strip()}\n  {result['scenario']}"
 
 
+@pytest.fixture(scope="module")
+def truths():
+    """Collects the truth about each queue. The share that is unclear varies between batches, so its limit applies to a whole run."""
+    collected = []
+    yield collected
+    unjudged = collected.count("unclear")
+    print(f"Left {unjudged} of {len(collected)} queues unjudged.")
+    if SEEDS.start == 1:
+        assert unjudged <= UNJUDGED_MAX * len(SEEDS), "too many scenarios had no clear outcome"
+
+
 @pytest.mark.parametrize("first", SEEDS[::SEEDS_PER_TEST])
-def test_random_scenarios(first):
+def test_random_scenarios(first, truths):
     count = min(SEEDS_PER_TEST, SEEDS.stop - first)
     results = play(first, count)
+    truths.extend(result["truth"] for result in results if result["command"] == "check")
     wrong = [describe(result) for result in results if not result["isRight"] or result.get("isFixed") is False]
     if wrong:
         pytest.fail("\n".join(wrong), pytrace=False)
     judged = [result for result in results if result["command"] == "check" and result["truth"] != "unclear"]
-    print(f"Judged {len(judged)} of {count} queues.")
     if first == 1 and count == SEEDS_PER_TEST:
-        assert count - len(judged) <= UNJUDGED_MAX * count, "too many scenarios had no clear outcome"
         same(CODES - {code for result in judged if result["truth"] == "stuck" for code in result["found"]}, set())
     assert len(judged) >= count // 2, "most scenarios had no clear outcome"
