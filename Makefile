@@ -7,7 +7,7 @@ TAURI := ui/node_modules/.bin/tauri
 UI_SOURCES := $(shell find $(addprefix ui/,src public index.html package.json package-lock.json svelte.config.js tsconfig.json vite.config.ts))
 
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-headless setup-package setup-test setup-lint setup-test-all run dev headless test lint test-all test-changed test-programs simulate soak audit bench bench-bunqueue bench-rivals bench-history bench-instructions bench-lists bench-keys bench-drag bench-hangs bench-hook bench-hostile bench-window screenshots build package package-npm package-python check-install check-elsewhere
+.PHONY: help setup setup-headless setup-package setup-test setup-lint setup-test-all run dev headless test lint test-all test-changed test-programs simulate soak audit bench bench-bunqueue bench-everyday bench-rivals bench-history bench-instructions bench-lists bench-keys bench-drag bench-hangs bench-hook bench-hostile bench-window screenshots build package package-npm package-python check-install check-elsewhere
 
 help: ## List the available targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -92,6 +92,10 @@ endif
 bench-bunqueue: setup-test ui/dist/index.html ## Compare throughput and latency with bunqueue, and check the target ratios
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@$(BENCH) $(ARGS) --names onceover,bunqueue --against "$(BUNQUEUE)" --markdown $(TARGET)/speed.md
+
+bench-everyday: setup-test ui/dist/index.html ## Compare with Redis on the traffic of a typical application; ARGS=--bunqueue, ARGS=--ui
+	cargo build --quiet --release --package onceover-headless --bin onceoverd
+	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/rivals/everyday.py $(ARGS)
 
 bench-rivals: setup-test ui/dist/index.html ## Compare with BullMQ, NATS JetStream and bunqueue using their official clients; ARGS="--rounds 5"
 	@scripts/setup rivals

@@ -2,9 +2,8 @@
 //
 //     bun drive.ts CLIENT PORT JOBS [BATCH]
 import { strictEqual } from 'node:assert';
-import { createRequire } from 'node:module';
-import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { load } from './load.ts';
 
 const [client, port, jobs, batch] = [process.argv[2], ...process.argv.slice(3).map(Number)] as [string, number, number, number?];
 const IN_FLIGHT = 128;
@@ -19,12 +18,6 @@ interface System {
   /** Jobs that the server has and that are not acknowledged. */
   open(): Promise<number>;
 }
-
-/** On Node, a compiled copy runs with this folder as its working directory. */
-const load = (name: string, folder: string) =>
-  process.versions.bun
-    ? import(Bun.resolveSync(name, `${import.meta.dir}/${folder}`))
-    : createRequire(resolve(folder, 'package.json'))(name);
 
 /** BullMQ and bunqueue have one interface. */
 async function likeBull(name: string, folder: string): Promise<System> {

@@ -66,11 +66,11 @@ def running(command, port):
                 server.kill()
 
 
-def driver(on_node: bool) -> list[str]:
-    source = os.path.join(HERE, "drive.ts")
+def driver(on_node: bool, name: str = "drive") -> list[str]:
+    source = os.path.join(HERE, f"{name}.ts")
     if not on_node:
         return [BUN, source]
-    compiled = os.path.join(os.path.dirname(TESTS), "target", "rivals-drive.mjs")
+    compiled = os.path.join(os.path.dirname(TESTS), "target", f"rivals-{name}.mjs")
     subprocess.run([BUN, "build", source, "--target=node", f"--outfile={compiled}"], check=True, stdout=subprocess.DEVNULL)
     return ["node", compiled]
 
