@@ -13,9 +13,12 @@ import pytest
 
 from faults.jobs import Folder
 from kit.assertions import same, until
+from kit.clock import Clock
+from redis_server.client import Client
+from redis_server.commands import dump
 
 HERE = Path(__file__).parent
-FORMATS = range(13, 20)
+FORMATS = range(13, 21)
 # Shortly after the newest file was written, and less than a week after the oldest.
 WRITTEN = datetime.fromisoformat("2026-12-26T13:00:00Z")
 # What the release of format 13 responded. The later files began as its file.
@@ -81,6 +84,22 @@ def test_released_formats(clock, number):
             expect_saved_adds(broker)
             broker.kill()
             expect_saved_adds(broker.start())
+
+
+def test_format_20_keeps_its_redis_data_and_add_log(clock: Clock) -> None:
+    with opened(clock, 20, WRITTEN) as (broker, _):
+        with Client(broker.port, 2) as client:
+            # What 0.5.0 returned for this file.
+            same([str(key) for key in sorted(dump(client).items())], (HERE / "format-20-redis.txt").read_text(encoding="utf-8").splitlines())
+            same([client("RPUSH", "list", item) for item in "cde"], [5, 6, 7])
+            before = dump(client)
+        broker.kill()
+        with broker.start().connect() as wire, Client(broker.port, 2) as client:
+            same(dump(client), before)
+            adds = wire.call("ListAdds", system="all", asc=True)["data"]["adds"]
+    same([(add["seq"], add["decision"]) for add in adds[5:]], [(12, "created"), (13, "created"), (14, "existing.key")])
+    same((adds[5]["trace"]["end"]["state"], adds[5]["trace"]["end"]["isRemoved"]), ("completed", True))
+    same(json.loads(adds[7]["script"]["data"]["Loaded"]), {"text": "late" * 100})
 
 
 @pytest.mark.parametrize("number", FORMATS)
