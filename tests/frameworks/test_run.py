@@ -104,6 +104,15 @@ def test_a_real_redis_gets_the_same_scripts_and_the_program_the_same_errors(brok
     assert "circular" in plain.stdout and hooked.stdout == plain.stdout
 
 
+def test_bun_gets_the_same_stack_for_an_add_that_the_broker_rejects(broker):
+    add = "await queue.addBulk([{ name: 'a', data: {}, opts: { priority: 'high' } }]);"
+    Path("bad.mjs").write_text(f"{OPEN}\nasync function main() {{ {add} }}\nmain().catch((e) => {{ console.log(e.stack); process.exit(); }});")
+    plain = execute(BUN, "bad.mjs", LIBRARY="bunqueue", PORT=str(broker.port))
+    hooked = run(broker.port, BUN, "bad.mjs", LIBRARY="bunqueue")
+    assert "async main" in plain.stdout and hooked.stdout == plain.stdout
+    assert "1 add (1 rejected). 1 finding." in hooked.stderr
+
+
 def test_source_maps_of_a_compiled_nest_application(broker):
     flags = "--noCheck --sourceMap --experimentalDecorators --module nodenext --target es2022 --outDir dist".split()
     assert execute(f"{ROOT}/packaging/npm/node_modules/.bin/tsc", *flags, "nest.mts").returncode == 0

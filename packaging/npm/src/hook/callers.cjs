@@ -124,4 +124,4 @@ function callSite(callee) {
   }
 }
 
-module.exports = { callSite };
+module.exports = { IS_BUN, callSite };

@@ -1,7 +1,7 @@
 // Follows each call of an add method, and reports the calls that fail before anything is sent.
 'use strict';
 const { AsyncLocalStorage } = require('node:async_hooks');
-const { callSite } = require('./callers.cjs');
+const { IS_BUN, callSite } = require('./callers.cjs');
 const { attempt, isRunning, report, reportOnce, settings } = require('./run.cjs');
 const { deduplicationKey } = require('./shared.cjs');
 
@@ -92,6 +92,20 @@ function hideHookFrames(error) {
 }
 
 /**
+ * Chains two handlers. In Bun, a stack trace would end at `then`.
+ * @type {(promise: Promise<unknown>, succeed: (result: unknown) => unknown, fail: (error: unknown) => never) => Promise<unknown>}
+ */
+const follow = IS_BUN
+  ? async (promise, succeed, fail) => {
+      try {
+        return succeed(await promise);
+      } catch (error) {
+        return fail(error);
+      }
+    }
+  : (promise, succeed, fail) => promise.then(succeed, fail);
+
+/**
  * Replaces a method, which may be inherited, and keeps its name and attributes.
  * @param {any} target
  * @param {string} name
@@ -134,7 +148,7 @@ function observeAdds(library, prototype, name, jobsOf) {
         if (limit > 0) Reflect.set(Error, 'stackTraceLimit', limit + HOOK_FRAMES);
         const result = calls.run(call, Reflect.apply, original, this, args);
         // The program gets the derived promise, so a rejection that it ignores is still unhandled.
-        return typeof result?.then === 'function' ? result.then(succeed, fail) : result;
+        return typeof result?.then === 'function' ? follow(result, succeed, fail) : result;
       } catch (error) {
         return fail(error);
       } finally {
