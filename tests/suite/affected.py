@@ -30,6 +30,7 @@ RULES = [
     ("docs/http.md", "docs proxy unit::the_manual_describes_every_route"),
     ("docs/limits.md", "docs hostile/test_limits.py"),
     ("docs/redis-server.md", "docs redis_server/test_libraries.py"),
+    ("docs/run.md", "docs frameworks/test_run.py"),
     ("docs/settings.md", "docs unit::settings_page_lists_the_broker_flags"),
     ("docs/strategies.md", "docs reasons"),
     ("docs/testing.md", "docs wheel install/test_npm.py"),

@@ -135,3 +135,14 @@ it('an empty log says how to fill it, a filtered one how to see it again', async
   await waitFor(() => expect(screen.getByTestId('adds.empty').textContent).toContain('in the data that was scanned'));
   expect(screen.getByTestId('adds.empty').textContent).not.toContain('The filter is hiding');
 });
+
+it('the drawer of a duplicate shows both source lines as text, and a click copies one', async () => {
+  const user = setupUser();
+  const lines = { callers: [{ file: '<b>webhook.ts', line: 41 }], firstCallers: [{ file: 'checkout.ts', line: 88 }] };
+  host = new FakeHost({ adds: () => addsPage(rows), add: () => ({ ...addDetail(rows[0]!), ...lines }) });
+  location.hash = '#/adds?open=3';
+  render(App);
+  expect((await screen.findByTestId('adds.callers')).textContent).toContain('<b>webhook.ts:41');
+  await user.click(screen.getByText('checkout.ts:88'));
+  expect(await navigator.clipboard.readText()).toBe('checkout.ts:88');
+});
