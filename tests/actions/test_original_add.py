@@ -67,6 +67,16 @@ def test_a_dependent_or_repeating_add_is_replayed_by_its_number(broker, option):
     same(payloads(broker), [{"v": 1}] * 4)
 
 
+@pytest.mark.parametrize(("end", "predicted"), [("ACK", "will create"), ("FAIL", "Dependency job not found")])
+def test_a_preview_checks_a_removed_dependency(broker, end, predicted):
+    with broker.connect() as wire:
+        wire.call("PUSH", queue="parts", jobId="first", data={}, maxAttempts=1, removeOnComplete=True, removeOnFail=True)
+        wire.call("PUSH", queue="mail", data={}, dependsOn=["first"])
+        assert wire.call(end, id=wire.call("PULL", queue="parts")["job"]["id"])["ok"]
+    said = replay(broker, "--add", "2")[1]
+    same((predicted in said, "will create" in said), (True, end == "ACK"))
+
+
 @on("local bullmq6", "local bull4")
 def test_a_job_replays_its_own_add(place):
     job = place.do("send", data={"v": 1})

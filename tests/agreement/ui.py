@@ -155,6 +155,9 @@ class Ui:
 
     def dry_run(self, add: Json) -> Json:
         run = self.ask("dryRun", **add)
+        # A command reports an invalid option as an error instead of a prediction.
+        if run.get("field"):
+            return {"outcome": "refused"}
         text = " ".join([run["why"], run.get("warning") or "", *(fact["text"] for fact in run["facts"])])
         return {"outcome": OUTCOMES[run["chip"]], **warning_facts(text)}
 

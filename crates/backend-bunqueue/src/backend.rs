@@ -301,7 +301,11 @@ impl Writer for BrokerBackend {
         if self.client.kind() == ServerKind::Bunqueue {
             return Ok(request.into());
         }
-        let add = Push::from(&request).decode()?;
+        let push = Push::from(&request);
+        let add = push.decode()?;
+        if let Some(seq) = request.seq {
+            onceover::logged_add::check_replay(&self.client, seq, &push.fields).await?;
+        }
         let key = RuleClient::new(self.client.clone()).key_of(add).await?;
         Ok(PreparedAdd { request, key, record: None })
     }

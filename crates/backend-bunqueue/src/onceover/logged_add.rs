@@ -16,10 +16,19 @@ struct RequestPage {
 }
 
 #[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct RequestRow {
     seq: u64,
     #[serde(alias = "partialRequest")]
     request: Option<LoggedRequest>,
+    invalid_option: Option<InvalidOption>,
+}
+
+/// Why the broker would reject a logged request now.
+#[derive(Deserialize)]
+struct InvalidOption {
+    field: String,
+    error: String,
 }
 
 pub async fn load(client: &Client, add: &Add) -> Result<Option<Add>, Error> {
@@ -48,6 +57,23 @@ pub async fn requests(client: &Client, selection: LogSelection<'_>) -> Result<Ve
     };
     let rows = read_page(client, query).await?.adds.into_iter();
     Ok(rows.filter_map(|row| Some(original_of_logged(row.seq, row.request.filter(is_selected)?))).collect())
+}
+
+/// Fails if a replay of the add `seq` keeps an option that has become invalid. Only the broker knows whether a removed dependency completed.
+pub async fn check_replay(client: &Client, seq: u64, fields: &Value) -> Result<(), Error> {
+    for option in ["dependsOn", "repeat"] {
+        if fields[option].is_null() {
+            continue;
+        }
+        let row = read_page(client, json!({ "after": seq - 1, "before": seq + 1 })).await?.adds.pop();
+        if let Some(RequestRow { request: Some(logged), invalid_option: Some(invalid), .. }) = row
+            && invalid.field.starts_with(option)
+            && logged.fields[option] == fields[option]
+        {
+            return Err(Error::invalid(option, invalid.error));
+        }
+    }
+    Ok(())
 }
 
 /// Returns the command that the broker rebuilds from a job, without its payload. An older broker returns `None`.

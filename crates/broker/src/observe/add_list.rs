@@ -69,6 +69,12 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
         {
             // An older client would replay a truncated `request` without its payload.
             row[if request.is_truncated { "partialRequest" } else { "request" }] = json!(request);
+            if let Some(record) = entry.decided()
+                && let Some(field) = core.engine.invalid_option(core.now, &record.add)
+            {
+                let error = core.engine.dry_run(core.now, &record.add).decision.rejection.unwrap_or_default();
+                row["invalidOption"] = json!({ "field": field, "error": error });
+            }
         }
         adds.push(row);
     }
