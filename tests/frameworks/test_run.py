@@ -104,6 +104,14 @@ def test_a_real_redis_gets_the_same_scripts_and_the_program_the_same_errors(brok
     assert "circular" in plain.stdout and hooked.stdout == plain.stdout
 
 
+@pytest.mark.parametrize("library", ["bullmq5", "bullmq6", "bull4"])
+def test_adds_with_extra_waits_keep_their_lines_and_plain_adds_need_no_promise_hooks(broker, library):
+    done = run(broker.port, "node", "waits.cjs", LIBRARY=library)
+    assert done.stdout == "async ID 0\n", done.stderr
+    names = ["early", "bulk", "patched", "late", "alone"] + ["repeated"] * (library != "bullmq6")
+    assert {add["name"]: add["callers"][0] for add in rows(broker, "adds")} == {name: place("waits.cjs", name) for name in names}
+
+
 def test_bun_gets_the_same_stack_for_an_add_that_the_broker_rejects(broker):
     add = "await queue.addBulk([{ name: 'a', data: {}, opts: { priority: 'high' } }]);"
     Path("bad.mjs").write_text(f"{OPEN}\nasync function main() {{ {add} }}\nmain().catch((e) => {{ console.log(e.stack); process.exit(); }});")

@@ -10,27 +10,53 @@ const { isDependency, userFrames } = require('./shared.cjs');
 const IS_BUN = 'bun' in process.versions;
 const CALLERS_MAX = 5;
 const STACK_FRAMES_MAX = 30;
-const CACHED_STACKS_MAX = 10_000;
+const STACK_NODES_MAX = 100_000;
 const PATH_LENGTH_MAX = 500;
 
-/** @type {Map<string, string>} */
-const sitesByStack = new Map();
+/** @typedef {Map<unknown, StackNode> & { site?: string }} StackNode */
+
+/**
+ * The known stacks, as a tree with a level for each frame's file and position.
+ * @type {StackNode}
+ */
+const stacks = new Map();
+let stackNodes = 0;
 /** @type {Map<string, { map: import('node:module').SourceMap, base: URL } | undefined>} */
 const sourceMaps = new Map();
+
+/**
+ * @param {StackNode} node
+ * @param {unknown} key
+ */
+function childOf(node, key) {
+  let child = node.get(key);
+  if (!child) {
+    child = new Map();
+    node.set(key, child);
+    stackNodes++;
+  }
+  return child;
+}
 
 /**
  * Identifies a stack, which costs far less than formatting it.
  * @param {Error} _error
  * @param {NodeJS.CallSite[]} frames
  */
-function stackId(_error, frames) {
-  let id = '';
-  for (const frame of frames) {
-    // Only V8 has the position, which is cheaper than the line.
-    const position = IS_BUN ? `${frame.getLineNumber()}:${frame.getColumnNumber()}` : frame.getPosition();
-    id += `${frame.getFileName()}:${position} `;
+function findStack(_error, frames) {
+  if (stackNodes > STACK_NODES_MAX) {
+    stacks.clear();
+    stackNodes = 0;
   }
-  return id;
+  let node = stacks;
+  for (const frame of frames) {
+    node = childOf(node, frame.getFileName());
+    // Only V8 has the position, which is cheaper than the line.
+    node = IS_BUN
+      ? childOf(childOf(node, frame.getLineNumber()), frame.getColumnNumber())
+      : childOf(node, frame.getPosition());
+  }
+  return node;
 }
 
 /**
@@ -43,10 +69,10 @@ function stackAbove(callee, format) {
     Error.stackTraceLimit = STACK_FRAMES_MAX;
     Error.prepareStackTrace = format;
     // Other formatters expect a real error.
-    /** @type {{ stack?: string }} */
-    const holder = format === stackId ? {} : new Error();
+    /** @type {{ stack?: any }} */
+    const holder = format === findStack ? {} : new Error();
     Error.captureStackTrace(holder, callee);
-    return String(holder.stack);
+    return holder.stack;
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
     Error.prepareStackTrace = prepareStackTrace;
@@ -96,6 +122,15 @@ function displayPath(path) {
   return shown.replaceAll(sep, '/').slice(-PATH_LENGTH_MAX);
 }
 
+/** @param {string} stack */
+function describe(stack) {
+  const frames = userFrames(stack).map(toSource);
+  const distinct = new Map(frames.map((frame) => [`${frame.path}:${frame.line}`, frame]));
+  const own = [...distinct.values()].filter(({ path }) => !isDependency(path)).slice(0, CALLERS_MAX);
+  const callers = own.map(({ path, line }) => ({ file: displayPath(path), line }));
+  return JSON.stringify({ run: settings.run, callers });
+}
+
 /**
  * Describes the callers of a function that is running, as the JSON that the broker reads.
  * @param {Function} callee
@@ -103,21 +138,12 @@ function displayPath(path) {
  */
 function callSite(callee) {
   try {
-    const id = stackAbove(callee, stackId);
-    let site = sitesByStack.get(id);
-    if (site === undefined) {
-      // Tools such as tsx and Jest apply their source maps only to the formatted stack.
-      const frames = userFrames(stackAbove(callee, Error.prepareStackTrace)).map(toSource);
-      const distinct = new Map(frames.map((frame) => [`${frame.path}:${frame.line}`, frame]));
-      const own = [...distinct.values()].filter(({ path }) => !isDependency(path)).slice(0, CALLERS_MAX);
-      site = JSON.stringify({
-        run: settings.run,
-        callers: own.map(({ path, line }) => ({ file: displayPath(path), line })),
-      });
-      if (sitesByStack.size >= CACHED_STACKS_MAX) sitesByStack.clear();
-      sitesByStack.set(id, site);
-    }
-    return site;
+    const stack = stackAbove(callee, findStack);
+    // The program may prevent changes to its formatter.
+    if (typeof stack === 'string') return describe(stack);
+    // Tools such as tsx and Jest apply their source maps only to the formatted stack.
+    stack.site ??= describe(String(stackAbove(callee, Error.prepareStackTrace)));
+    return stack.site;
   } catch {
     // For example, the program has frozen `Error`.
     return JSON.stringify({ run: settings.run });

@@ -14,18 +14,27 @@ const { deduplicationKey } = require('./shared.cjs');
  * @property {(producer: any) => Address | undefined} address Must not open a connection.
  * @property {(producer: any, job: Job) => string} queueId Returns the broker's name for the job's queue.
  * @property {(producer: any) => void} [prepare] Runs before each add.
+ *
+ * @typedef {object} AddMethod
+ * @property {(args: any[]) => Job[]} jobsOf Returns a new array.
+ * @property {(producer: any, args: any[]) => Promise<unknown> | undefined} [soleWait] Returns the promise that the call
+ *   will wait for before it sends its job, or nothing if it may wait for others too.
  */
 
 const LOOPBACK_HOSTS = ['127.0.0.1', 'localhost', '::1'];
 const TEXT_LENGTH_MAX = 500;
 const THROWN_JOBS_MAX = 1000;
-/** The frames that the hook puts between the program and the library. */
-const HOOK_FRAMES = 2;
 /** Errors with which a connection refuses a command that the library has already passed to it. */
 const NOT_SENT = /^Stream isn't writeable|^Connection pool is closed/;
 
-/** @type {AsyncLocalStorage<Call>} */
-const calls = new AsyncLocalStorage();
+/**
+ * Follows the calls that have no sole wait. While it is enabled, every promise in a Node process is slower.
+ * @type {AsyncLocalStorage<Call>}
+ */
+const storage = new AsyncLocalStorage();
+let callsInStorage = 0;
+/** @type {Call | undefined} */
+let resumedCall;
 
 /**
  * Returns whether a call goes to the broker that `onceoverd run` has identified.
@@ -41,8 +50,20 @@ function isForBroker({ library, producer }) {
 
 /** Returns the call on whose behalf the library is running. */
 function currentCall() {
-  const call = calls.getStore();
+  const call = resumedCall ?? storage.getStore();
   return call?.isDone ? undefined : call;
+}
+
+/**
+ * Sets the current call when a promise settles. Handlers run in order, so two of these enclose the library's own handler.
+ * @param {Promise<unknown>} promise
+ * @param {Call | undefined} call
+ */
+function resumeAfter(promise, call) {
+  const resume = () => {
+    resumedCall = call;
+  };
+  promise.then(resume, resume);
 }
 
 /**
@@ -124,34 +145,47 @@ function replaceMethod(target, name, wrap) {
  * @param {Library} library
  * @param {object} prototype
  * @param {string} name
- * @param {(args: any[]) => Job[]} jobsOf Returns a new array.
+ * @param {AddMethod} method
  */
-function observeAdds(library, prototype, name, jobsOf) {
+function observeAdds(library, prototype, name, { jobsOf, soleWait }) {
+  /** @type {NonNullable<AddMethod['soleWait']>} */
+  const findWait = (producer, args) => {
+    const wait = soleWait && attempt(() => soleWait(producer, args));
+    return wait instanceof Promise ? wait : undefined;
+  };
   replaceMethod(prototype, name, (original) => {
     return function add(...args) {
       const call = { site: callSite(add), library, producer: this, isSent: false, isDone: false };
+      const wait = findWait(this, args);
+      /** @param {unknown} [result] */
+      const finish = (result) => {
+        call.isDone = true;
+        if (!wait) callsInStorage--;
+        return result;
+      };
       /** @param {any} error */
       const fail = (error) => {
-        call.isDone = true;
+        finish();
         attempt(() => reportThrown(call, jobsOf(args), error));
         attempt(() => hideHookFrames(error));
         throw error;
       };
-      /** @param {unknown} result */
-      const succeed = (result) => {
-        call.isDone = true;
-        return result;
-      };
       library.prepare?.(this);
+      if (!wait) callsInStorage++;
+      if (callsInStorage === 0 && !IS_BUN) storage.disable();
       const limit = Error.stackTraceLimit;
       try {
-        if (limit > 0) Reflect.set(Error, 'stackTraceLimit', limit + HOOK_FRAMES);
-        const result = calls.run(call, Reflect.apply, original, this, args);
+        // Makes room for the frames of this function and of `storage.run`.
+        if (limit > 0) Reflect.set(Error, 'stackTraceLimit', limit + (wait ? 1 : 2));
+        if (wait) resumeAfter(wait, call);
+        const result = wait ? original.apply(this, args) : storage.run(call, Reflect.apply, original, this, args);
         // The program gets the derived promise, so a rejection that it ignores is still unhandled.
-        return typeof result?.then === 'function' ? follow(result, succeed, fail) : result;
+        return typeof result?.then === 'function' ? follow(result, finish, fail) : finish(result);
       } catch (error) {
         return fail(error);
       } finally {
+        // Bull makes a new promise for each wait.
+        if (wait) resumeAfter(findWait(this, args) ?? wait, undefined);
         Reflect.set(Error, 'stackTraceLimit', limit);
       }
     };

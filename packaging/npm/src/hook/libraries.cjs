@@ -99,7 +99,7 @@ function tagScripts(target, name) {
 
 /** @param {Load} load */
 function observeBullMq(load) {
-  const { Queue, FlowProducer, RedisQueueBackend, Scripts } = load('');
+  const { Queue, Job, FlowProducer, RedisQueueBackend, Scripts } = load('');
   const scripts = (RedisQueueBackend ?? Scripts).prototype;
   const send = RedisQueueBackend ? 'addJobToTransaction' : 'addJob';
   if (!hasMethods(scripts, [send]) || ![Queue, FlowProducer].every((type) => hasMethods(type.prototype, ADD_METHODS)))
@@ -109,10 +109,26 @@ function observeBullMq(load) {
     (producer) => (producer.backend ?? producer).connection._client,
     (producer) => producer.opts.prefix,
   );
-  for (const name of ADD_METHODS) {
-    observeAdds(library, Queue.prototype, name, name === 'add' ? singleJob : listedJobs);
-    observeAdds(library, FlowProducer.prototype, name, listedJobs);
-  }
+  const original = {
+    queue: Queue.prototype.addJob,
+    create: Job.create,
+    job: Job.prototype.addJob,
+    backend: scripts.addJob,
+  };
+  observeAdds(library, Queue.prototype, 'add', {
+    jobsOf: singleJob,
+    soleWait(queue, args) {
+      if (queue.opts.telemetry || args[2]?.repeat) return undefined;
+      // A subclass or a patch may wait for anything.
+      if (queue.addJob !== original.queue || queue.Job.create !== original.create) return undefined;
+      if (RedisQueueBackend) return queue.backend.addJob === original.backend ? queue.backend.queue.client : undefined;
+      return queue.Job.prototype.addJob === original.job && queue.client === queue.connection.client
+        ? queue.client
+        : undefined;
+    },
+  });
+  observeAdds(library, Queue.prototype, 'addBulk', { jobsOf: listedJobs });
+  for (const name of ADD_METHODS) observeAdds(library, FlowProducer.prototype, name, { jobsOf: listedJobs });
   tagScripts(scripts, send);
   return true;
 }
@@ -127,10 +143,17 @@ function observeBull(load) {
     (queue) => queue.clientInitialized && queue.client,
     (queue) => queue.keyPrefix,
   );
-  observeAdds(library, Queue.prototype, 'add', (args) =>
-    singleJob(typeof args[0] === 'string' ? args : ['__default__', ...args]),
-  );
-  observeAdds(library, Queue.prototype, 'addBulk', listedJobs);
+  const Job = load('/lib/job');
+  const { create } = Job;
+  const { isReady } = Queue.prototype;
+  observeAdds(library, Queue.prototype, 'add', {
+    jobsOf: (args) => singleJob(typeof args[0] === 'string' ? args : ['__default__', ...args]),
+    soleWait(queue, args) {
+      const repeat = args[typeof args[0] === 'string' ? 2 : 1]?.repeat ?? queue.defaultJobOptions?.repeat;
+      return !repeat && queue.isReady === isReady && Job.create === create ? queue.isReady() : undefined;
+    },
+  });
+  observeAdds(library, Queue.prototype, 'addBulk', { jobsOf: listedJobs });
   tagScripts(scripts, 'addJob');
   return true;
 }
@@ -199,8 +222,9 @@ function observeBunqueue(load) {
     queueId: (producer, job) => producer.queueKey ?? producer.name ?? job.queueName,
     prepare: (queue) => queue?.addBatcher && observeBatches(Object.getPrototypeOf(queue.addBatcher)),
   };
-  for (const name of ADD_METHODS) observeAdds(library, Queue.prototype, name, name === 'add' ? singleJob : listedJobs);
-  for (const name of BUNQUEUE_FLOW_METHODS) observeAdds(library, FlowProducer.prototype, name, listedJobs);
+  observeAdds(library, Queue.prototype, 'add', { jobsOf: singleJob });
+  observeAdds(library, Queue.prototype, 'addBulk', { jobsOf: listedJobs });
+  for (const name of BUNQUEUE_FLOW_METHODS) observeAdds(library, FlowProducer.prototype, name, { jobsOf: listedJobs });
   replaceMethod(TcpConnectionPool.prototype, 'send', (original) => {
     return function (command, ...args) {
       return original.call(this, tagCommand(command), ...args);
