@@ -54,9 +54,9 @@ def test_bunqueue_keeps_options_that_the_job_record_lacks(broker, selected):
         same((draft["add"]["dedupHash"], "rebuilt" in str(draft["notes"])), (True, selected == "rebuilt"))
 
 
-@pytest.mark.parametrize("option", ["dependsOn", "repeat"])
+@pytest.mark.parametrize("option", ["dependsOn", "parentId", "repeat"])
 def test_a_dependent_or_repeating_add_is_replayed_by_its_number(broker, option):
-    value = {"dependsOn": ["first"], "repeat": {"every": HOUR}}[option]
+    value = {"dependsOn": ["first"], "parentId": "first", "repeat": {"every": HOUR}}[option]
     with broker.connect() as wire:
         wire.call("PUSH", queue="parts", jobId="first", data={})
         job = wire.call("PUSH", queue="mail", data={"v": 1}, **{option: value})["id"]

@@ -221,6 +221,9 @@ pub struct LoggedRequest {
     pub data: Option<Payload>,
     pub is_truncated: bool,
     pub is_in_flow: bool,
+    /// Whether the add has a `parentId`, but lacks the payload markers with which it would join that parent.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_unlinked_parent: bool,
     /// See [`AddTrace::batch`](crate::trace::AddTrace::batch).
     pub batch: Option<(u32, u32)>,
     /// The ID of the created job, unless the add is an injected duplicate.

@@ -100,7 +100,7 @@ pub enum Caveat {
     #[strum(to_string = "The job's payload was edited later. The replay starts from the original payload.")]
     EditedLater,
     #[strum(
-        to_string = "The add is linked to other jobs by `dependsOn`. The replay adds only this job of the flow, with the same dependencies."
+        to_string = "The add names other jobs in `dependsOn` or `parentId`. The replay adds only this job of the flow, with the same links."
     )]
     Dependent,
     #[strum(to_string = "The add has `repeat`, so the new job repeats too.")]

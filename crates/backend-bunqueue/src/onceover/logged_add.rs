@@ -90,7 +90,11 @@ pub fn original_of_logged(seq: u64, logged: LoggedRequest) -> OriginalAdd {
         links: push.linked_ids(),
         has_parent: !push.fields["parentId"].is_null(),
     };
+    let has_children = !push.fields["childrenIds"][0].is_null();
     let mut original = push.into_original();
+    if logged.has_unlinked_parent && !has_children {
+        original.refusal = None;
+    }
     original.request.seq = Some(seq);
     original.request.status = logged.status;
     if logged.is_in_flow && original.refusal.is_none() {

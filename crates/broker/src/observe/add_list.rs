@@ -120,6 +120,11 @@ impl CoreView<'_> {
             data: data.map(|data| exact_payload(add, data).into()),
             is_truncated: entry.is_truncated(),
             is_in_flow: add.is_in_flow(),
+            has_unlinked_parent: add
+                .spec
+                .rare
+                .as_ref()
+                .is_some_and(|rare| rare.parent_id.is_some() && rare.parent_queue.is_none()),
             batch: *bulk,
             created_id,
             status: Some(Box::new(self.add_log.status_report(entry.seq))),
