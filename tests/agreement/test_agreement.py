@@ -19,7 +19,7 @@ from kit.ephemeral import EphemeralBroker
 from kit.mcp import Mcp
 from kit.rest import Client
 
-DEFAULT_SEEDS = {"bunqueue": "1-35", "bullmq5": "1-6", "bullmq6": "1-6", "bull4": "1-6"}
+DEFAULT_SEEDS = {"bunqueue": "1-35", "bullmq5": "1-6", "bullmq6": "288-293", "bull4": "1-6"}
 SEEDS_PER_TEST = 50
 FILTERS = ["", "priority:>0", "priority:0", "-priority:>4", "key:key-a", "state:failed", "attempts:>0", "error:*stock*", "id:id-a", "stock"]
 

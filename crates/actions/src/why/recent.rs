@@ -66,20 +66,27 @@ impl RecentAdds {
     }
 
     /// Gives a row the number of adds that its owner has blocked, if the adds of an add log go back to the owner's own. The server's
-    /// counters and events miss some duplicates.
+    /// counters and events miss some duplicates, and include deferred adds, which are not blocked.
     pub fn count_blocked(&self, row: &mut Key) {
         let Some(owner) = &row.owner else { return };
         let mut blocked = Duplicates { count: 0, is_minimum: self.note.is_some(), last_at: None };
+        let mut deferred = 0;
         for add in self.rows.iter().flatten().filter(|add| add.job.as_ref() == Some(&owner.id)) {
             if add.is_created() {
+                let logged = blocked.count + deferred;
                 // Some of a job ID's adds can be in other queues.
-                if row.duplicates.is_none_or(|known| known.count <= blocked.count) && blocked.count > 0 {
+                if row.duplicates.is_none_or(|known| known.count <= logged) && logged > 0 {
                     row.duplicates = Some(blocked);
                 }
                 return;
             }
             let kind = if add.decision == Decision::ExistingJobId { KeyKind::JobId } else { KeyKind::Key };
-            if add.is_dropped() && kind == row.kind && (kind == KeyKind::JobId || add.key.as_ref() == Some(&row.key)) {
+            if kind != row.kind || (kind == KeyKind::Key && add.key.as_ref() != Some(&row.key)) {
+                continue;
+            }
+            if matches!(add.decision, Decision::Deferred | Decision::DeferredUpdated) {
+                deferred += add.count;
+            } else if add.is_dropped() {
                 blocked.count += add.count;
                 blocked.last_at = blocked.last_at.or(Some(add.at));
             }
