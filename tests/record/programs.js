@@ -78,7 +78,8 @@ const programs = {
 
   async removed() {
     const queue = openQueue();
-    const refund = await queue.add('refund', { order: 7 }, { attempts: 3, backoff: 50, removeOnFail: true });
+    // A short backoff could end before the failure reaches the broker.
+    const refund = await queue.add('refund', { order: 7 }, { attempts: 3, backoff: 3_600_000, removeOnFail: true });
     const charge = await queue.add('charge', { order: 8 }, { jobId: 'order-8', removeOnComplete: true });
     const unwanted = await queue.add('remind', { order: 9 }, { delay: 3_600_000 });
     await (unwanted.updateData ?? unwanted.update).call(unwanted, {
@@ -91,7 +92,10 @@ const programs = {
       if (job.name === 'refund') throw new Error(`card declined ${++failures}`);
       return { paid: true };
     });
-    await until(async () => !(await queue.getJob(refund.id)) && !(await queue.getJob(charge.id)));
+    await until(async () => {
+      if (await refund.isDelayed()) await refund.promote();
+      return !(await queue.getJob(refund.id)) && !(await queue.getJob(charge.id));
+    });
     return refund.id;
   },
 
