@@ -64,17 +64,8 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
                 row["record"]["options"] = json!(options(&record.add, explainer.command));
             }
         }
-        if let Some(command) = command
-            && let Some(request) = core.logged_request(entry, command)
-        {
-            // An older client would replay a truncated `request` without its payload.
-            row[if request.is_truncated { "partialRequest" } else { "request" }] = json!(request);
-            if let Some(record) = entry.decided()
-                && let Some(field) = core.engine.invalid_option(core.now, &record.add)
-            {
-                let error = core.engine.dry_run(core.now, &record.add).decision.rejection.unwrap_or_default();
-                row["invalidOption"] = json!({ "field": field, "error": error });
-            }
+        if let Some(command) = command {
+            insert_request(&mut row, core, entry, command);
         }
         adds.push(row);
     }
@@ -98,6 +89,18 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
 
 /// See [`Explainer::command`].
 type EncodeCommand = fn(&Add) -> Vec<u8>;
+
+fn insert_request(row: &mut Value, core: &CoreView<'_>, entry: &AddEntry, command: EncodeCommand) {
+    let Some(request) = core.logged_request(entry, command) else { return };
+    // An older client would replay a truncated `request` without its payload.
+    row[if request.is_truncated { "partialRequest" } else { "request" }] = json!(request);
+    if let Some(record) = entry.decided()
+        && let Some(field) = core.engine.invalid_option(core.now, &record.add)
+    {
+        let error = core.engine.dry_run(core.now, &record.add).decision.rejection.unwrap_or_default();
+        row["invalidOption"] = json!({ "field": field, "error": error });
+    }
+}
 
 /// Returns the options of a bunqueue add as JSON, with their protocol names.
 fn options(add: &Add, command: EncodeCommand) -> onceover_backend::Content {
@@ -154,13 +157,7 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
         "status": entry.status.as_ref().map(|report| report.status),
         "trace": entry.trace(),
     });
-    if let Some(site) = entry.call_site() {
-        for (name, callers) in [("callers", &site.callers), ("firstCallers", &site.first_callers)] {
-            if !callers.is_empty() {
-                row[name] = json!(callers);
-            }
-        }
-    }
+    insert_callers(&mut row, entry);
     if entry.is_late == Some(true) {
         row["late"] = true.into();
     }
@@ -219,4 +216,13 @@ fn row(entry: &AddEntry, explainer: Option<Explainer>) -> Value {
         }
     }
     row
+}
+
+fn insert_callers(row: &mut Value, entry: &AddEntry) {
+    let Some(site) = entry.call_site() else { return };
+    for (name, callers) in [("callers", &site.callers), ("firstCallers", &site.first_callers)] {
+        if !callers.is_empty() {
+            row[name] = json!(callers);
+        }
+    }
 }
