@@ -42,6 +42,7 @@ const CHOSEN = [
   { ...RESTART_DURING_RUN, library: 'bull4' },
   { ...RESTART_DURING_RUN, library: 'bunqueue' },
   { ...RESTART_DURING_RUN, removeOnComplete: true },
+  { ...RESTART_DURING_RUN, library: 'bunqueue', burst: 25, failures: 0.6, backoff: 45 * SECOND },
 ];
 
 function randomFrom(seed) {

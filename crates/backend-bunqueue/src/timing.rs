@@ -1,10 +1,14 @@
 //! Reads how long a queue's jobs have been waiting or running. A broker makes delayed jobs ready itself, so they are never overdue.
 
-use crate::job_list::request;
+use crate::job_list::{PAGE_ROWS_MAX, request};
 use crate::{Client, parse};
+use onceover_backend::budget::PageSize;
 use onceover_backend::{COMPLETED_SAMPLES, sort_in_broker_order};
 use onceover_backend::{Error, ErrorKind, JobState, Progress, Queue, SampledJob, SampledState, Timing};
 use serde_json::{Value, json};
+
+/// The pages of retried jobs that are searched for the last run.
+const RETRY_PAGES_MAX: usize = 5;
 
 impl Client {
     /// Downloads the first job of each list that is not empty.
@@ -35,6 +39,14 @@ impl Client {
             self.sample_order(queue, &mut jobs).await?;
         }
         timing.record(&jobs);
+        let has_retry = jobs.iter().any(|job| job.state == SampledState::Waiting && job.started_at.is_some());
+        if has_retry && queue.workers.unwrap_or(0) == 0 && queue.count(JobState::Active) == 0 {
+            for state in [JobState::Prioritized, JobState::Waiting] {
+                if queue.count(state) > 1 {
+                    timing.busy_until = timing.busy_until.max(self.last_return(name, state).await?);
+                }
+            }
+        }
         if queue.waiting() > 0 {
             for outcome in ["completed", "failed"] {
                 let request = json!({ "cmd": "Metrics", "queue": name, "type": outcome, "start": 0, "end": 0 });
@@ -63,6 +75,21 @@ impl Client {
         jobs.extend(self.sample(request(name, JobState::Completed, 0, COMPLETED_SAMPLES as u64)).await?);
         sort_in_broker_order(jobs);
         Ok(())
+    }
+
+    /// Returns when a worker last left a job of this list. The list is in add order, so that job follows the retries of older ones.
+    async fn last_return(&self, queue: &str, state: JobState) -> Result<Option<i64>, Error> {
+        let mut size = PageSize::new(PAGE_ROWS_MAX);
+        let mut offset = 0;
+        let mut returned_at = None;
+        for _ in 0..RETRY_PAGES_MAX {
+            let page = self.connection.query_page(&mut size, |limit: u64| request(queue, state, offset, limit)).await?;
+            let jobs = page.response["jobs"].as_array().into_iter().flatten();
+            let Some(latest) = jobs.filter_map(|job| sampled_job(job)?.returned_at).max() else { break };
+            returned_at = returned_at.max(Some(latest));
+            offset += page.limit;
+        }
+        Ok(returned_at)
     }
 
     async fn sample(&self, request: Value) -> Result<Vec<SampledJob>, Error> {
