@@ -21,7 +21,8 @@ TERMS = {
     "jobs": "queue:mail state:failed id:a job:b name:welcome key:user:42 error:*smtp* attempts:>0 priority:>0 age:<1h "
             "reason:max_attempts_exceeded failed:<1h added:>HOUR_AGO finished:>HOUR_AGO ended:<HOUR_AGO",
     "adds": "queue:mail key:user:42 id:a job:b name:welcome decision:deduplicated decision:replaced client:HTTP size:>20 "
-            "latency:<SLOWEST took:<SLOWEST age:<1h replay:>0 run:>0 time:>HOUR_AGO added:<HOUR_AGO late:true status:pending",
+            "latency:<SLOWEST took:<SLOWEST age:<1h replay:>0 run:>0 time:>HOUR_AGO added:<HOUR_AGO late:true status:pending "
+            "caller:signup.ts",
 }
 UNAVAILABLE = {
     "keys": {"alert:paused"},
@@ -50,7 +51,8 @@ def fill(server, wire, clock):
     push("export", "first", {}, uniqueKey="report", maxAttempts=1, dedup={"ttl": HOUR})
     fail("export", "no data")
     push("export", "too-late", {}, uniqueKey="report")
-    push("mail", "welcome", {"user": 42}, uniqueKey="user:42", jobId="a")
+    call_site = json.dumps({"run": "1", "callers": [{"file": "src/signup.ts", "line": 7}]})
+    push("mail", "welcome", {"user": 42}, uniqueKey="user:42", jobId="a", callSite=call_site)
     for number in range(2):
         push("mail", f"again-{number}", {"user": 42, "note": "x" * 40}, uniqueKey="user:42")
     push("mail", "digest", {}, uniqueKey="user:43", jobId="b", priority=5, dedup={"ttl": HOUR, "extend": True})
@@ -87,7 +89,12 @@ def select(tmp_path_factory):
             if screen == "jobs":
                 del request["chip"]
             page = viewer.rpc({**request, "at": at}) if remote else server.rpc(request)
-            return sorted(repr([row[field] for field in IDENTITY[screen]]) for row in page["rows"])
+            found = page["rows"]
+            # A connection returns a slow job search in parts.
+            while remote and screen == "jobs" and page["next"] is not None:
+                page = viewer.rpc({**request, "at": at, "after": page["next"]})
+                found += page["rows"]
+            return sorted(repr([row[field] for field in IDENTITY[screen]]) for row in found)
 
         def is_loaded():
             viewer.rpc({"type": "look", "at": at})
