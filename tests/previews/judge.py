@@ -196,7 +196,7 @@ class Trial:
         is_key_in_queue = self.next_add.key and self.next_add.queue == self.world.queue(self.action.chosen)
         if label == NEXT and is_key_in_queue and self._says("queue's keys will be deleted"):
             return True
-        if label == NEXT and self._says("or outlast it"):
+        if label == NEXT and self._says("or outlast it|hold the key without its TTL"):
             return True
         if label == NEXT:
             return any(self._is_explained(blocker) for blocker in {self.world.blocker, self.control.blocker} - {None})

@@ -53,6 +53,8 @@ pub fn predicted_reason(prediction: &Prediction) -> String {
         let gains_ttl = prediction.decision == DecisionCode::Extended && held.ttl_ms.is_none();
         let ttl = if gains_ttl {
             " The add gives the key a TTL, so the key can then expire before that job finishes, or outlast it."
+        } else if prediction.decision == DecisionCode::NextHeld && held.ttl_ms.is_some() {
+            " The deferred job will hold the key without its TTL, and free it when it finishes."
         } else {
             ""
         };
