@@ -32,7 +32,8 @@ class SmallDisk:
             file.truncate(max(0, file.tell() - leave))
 
     def files(self):
-        return sorted(os.listdir(self.ballast.parent))
+        """Leaves out the alert log, which a background check can create at any time."""
+        return sorted(name for name in os.listdir(self.ballast.parent) if not name.startswith("onceover-alerts."))
 
     def broker(self, kind=Broker):
         return kind(data=str(self.folder), setup=self._enter_namespaces)

@@ -16,6 +16,11 @@ from kit.broker import Broker, program
 from maintenance.home import INTERRUPTED, Home, Terminal, add, finish, queues, waiting
 
 
+def data_files(broker):
+    """Leaves out the alert log, which a background check can create at any time."""
+    return sorted(name for name in os.listdir(broker.data) if not name.startswith("onceover-alerts."))
+
+
 def last_entry(home, env):
     entry = json.loads(home.run("activity", "--json", env=env).splitlines()[0])
     return entry["outcome"], entry["summary"], entry["detail"]
@@ -40,11 +45,11 @@ def test_no_room_to_replace():
     with Home() as home, Broker(data=home.default_data) as broker, broker.connect() as wire:
         home.run("backup", "empty.db")
         add(broker, "mine", 5)
-        files = sorted(os.listdir(broker.data))
+        files = data_files(broker)
         limit_file_size(broker, 20_000)
         for command in (["reset"], ["restore", "empty.db"]):
             contains(home.run(*command, code=1, env=broker.activity_env), "cannot replace", "file too large")
-            same((wire.call("Count", queue="mine")["count"], sorted(os.listdir(broker.data))), (5, files))
+            same((wire.call("Count", queue="mine")["count"], data_files(broker)), (5, files))
             same(last_entry(home, broker.activity_env)[0], "failed")
         limit_file_size(broker, resource.RLIM_INFINITY)
         home.run("reset")
@@ -54,7 +59,7 @@ def test_no_room_to_replace():
 def test_no_room_to_import(server):
     """an import that runs out of space leaves the broker running, and prints and records what it has imported"""
     with Home() as home, Broker(data=home.default_data) as broker:
-        source, files = copy_of(server, home, 4_000), sorted(os.listdir(broker.data))
+        source, files = copy_of(server, home, 4_000), data_files(broker)
         limit_file_size(broker, Path(broker.data, "onceover.db-wal").stat().st_size + 600_000)
         output = home.run("import", source, code=1, env=broker.activity_env)
         limit_file_size(broker, resource.RLIM_INFINITY)
@@ -63,7 +68,7 @@ def test_no_room_to_import(server):
         outcome, summary, detail = last_entry(home, broker.activity_env)
         same((outcome, summary), ("partial", f"Imported {count} waiting jobs from the bunqueue database `{source}`"))
         contains(detail, "The import stopped")
-        same(sorted(os.listdir(broker.data)), files)
+        same(data_files(broker), files)
         home.run("import", source, env=broker.activity_env)
         same(last_entry(home, broker.activity_env), ("done", f"Imported {4_000 - count} waiting jobs from the bunqueue database `{source}`", None))
 
