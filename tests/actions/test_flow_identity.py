@@ -1,4 +1,4 @@
-"""A flow has only the jobs that confirm their links, whatever their IDs look like and whoever has reused them."""
+"""A flow has only the jobs that confirm their links, even if their IDs contain colons or have been reused."""
 from actions.places import on
 from attach.servers import onceoverd, rows
 

@@ -100,7 +100,7 @@ fn copies<'a>(finding: &Finding, adds: &'a [(Add, u64)]) -> Vec<&'a Add> {
     copies
 }
 
-/// Returns one indented line for each place.
+/// Returns one indented line for each location.
 pub fn describe(sites: &[Arc<CallSite>]) -> Vec<String> {
     let mut lines: Vec<String> =
         sites.iter().take(PLACES_MAX).filter_map(|site| Some(format!("  {}", callers::sentence(site)?))).collect();

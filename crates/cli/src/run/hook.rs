@@ -125,7 +125,7 @@ impl Hook {
     }
 }
 
-/// Creates a folder for the current user. Whoever else could write to it could run code in that user's programs.
+/// Creates a folder for the current user. Another user with write access could run code in this user's programs.
 #[cfg(unix)]
 fn private_folder() -> io::Result<PathBuf> {
     use std::os::unix::fs::{DirBuilderExt, MetadataExt};
