@@ -24,7 +24,9 @@ class Counted(Chromium):
     """A page whose clock stands still, but for `pass_time`."""
 
     def open(self, broker, screen="adds"):
-        self.context = self.browser.new_context(viewport={"width": 1280, "height": 800})
+        # At midnight, every time on the page gains a date. So the page is in the time zone where it is noon.
+        zone = f"Etc/GMT{time.gmtime().tm_hour - 12:+d}"
+        self.context = self.browser.new_context(viewport={"width": 1280, "height": 800}, timezone_id=zone)
         self.context.clock.install()
         self.context.add_init_script(path=Path(HERE, "counter.js"))
         self.page = self.context.new_page()
