@@ -1,9 +1,13 @@
 """`onceoverd` looks into a real bunqueue server, and changes what it is told to: keys of live jobs, jobs, releases, retries, replays."""
+from urllib.parse import urlsplit
+
 import pytest
 
 from attach.bunqueue_servers import TOKEN, Postgres, Server
 from attach.follower import Follower
+from attach.servers import onceoverd
 from kit.assertions import contains, same, until
+from kit.drafts import draft
 
 
 @pytest.fixture(scope="module")
@@ -100,3 +104,16 @@ def test_too_many_to_follow(server, push):
     with Follower(server.url, AUTH_TOKENS=TOKEN) as follower:
         note = follower.wait_for_message("incomplete")
     contains(note, "Skipped queue many-", "only 50 queues are followed")
+
+
+def test_address_of_the_database(postgres, broker, tmp_path):
+    """commands and the Connections dialog recognize PostgreSQL, and do not advise TLS"""
+    bare = f"127.0.0.1:{urlsplit(postgres.url).port}"
+    for address, exit_code in ((postgres.url, 2), (bare, 1), (f"redis://{bare}", 1)):
+        code, _, error = onceoverd("check", address)
+        same(code, exit_code)
+        result = broker.rpc({"type": "testConnection", "draft": draft(address)})
+        for message in (error, str(result)):
+            contains(message, "on PostgreSQL are not supported", "bunqueue://")
+            assert "rediss://" not in message
+    contains(onceoverd(bare, XDG_DATA_HOME=str(tmp_path))[2], "is a PostgreSQL server")

@@ -15,7 +15,8 @@ fn has_secret(word: &str) -> bool {
     match ServerUrl::parse(word) {
         _ if !word.contains("://") => false,
         Ok(url) => url.has_secret(),
-        Err(error) => error != AddressError::Scheme && ["@", "pass", "token="].iter().any(|part| word.contains(part)),
+        Err(AddressError::Scheme | AddressError::Postgres) => false,
+        Err(_) => ["@", "pass", "token="].iter().any(|part| word.contains(part)),
     }
 }
 

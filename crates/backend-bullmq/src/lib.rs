@@ -14,6 +14,7 @@ mod schedules;
 mod transport;
 
 pub use crate::transport::address::{Endpoint, Login, Settings};
+pub use crate::transport::error::TLS_HINT;
 
 use crate::adds::{add_log, bull_adds, job_end, live_adds, past_adds};
 use crate::changes::{

@@ -5,7 +5,7 @@
 
 use crate::probe::{self, Response, STEP_TIMEOUT};
 use crate::problem::{Field, Problem};
-use crate::{Protocol, ServerUrl};
+use crate::{Protocol, ServerUrl, postgres};
 use onceover_backend::scripted::{PROBE, PROBE_REPLY};
 use onceover_backend::{BoxFuture, System};
 use onceover_tls::TlsOptions;
@@ -46,33 +46,51 @@ enum Signature {
 ///
 /// With `may_adapt`, the result has whichever protocol the server speaks, and TLS is turned on if the server requires it. Without it,
 /// any difference from the address is a problem. An error comes with the address as far as it was detected.
-pub fn detect(mut url: ServerUrl, may_adapt: bool) -> BoxFuture<'static, Result<Detected, Box<(ServerUrl, Problem)>>> {
+pub fn detect(url: ServerUrl, may_adapt: bool) -> BoxFuture<'static, Result<Detected, Box<(ServerUrl, Problem)>>> {
     Box::pin(async move {
         let Some(port) = url.host_port().and_then(|at| at.port) else {
             return Ok(Detected { url, system: Some(System::BullMq) });
         };
         let expects_redis = if may_adapt { REDIS_PORTS.contains(&port) } else { url.protocol() == Protocol::Redis };
-        let mut signature = identify(&url, expects_redis).await;
-        if signature == Ok(Signature::Rejected)
-            && url.tls().is_none()
-            && let Ok(secure) = url.clone().with_tls(Some(TlsOptions::default()))
+        let signature = identify(&url, expects_redis).await;
+        let may_be_postgres = matches!(signature, Ok(Signature::Rejected | Signature::Unknown));
+        let result = follow_up(url.clone(), signature, expects_redis, may_adapt).await;
+        if result.is_err()
+            && may_be_postgres
+            && let Some(message) = postgres::diagnose(&url).await
         {
-            let over_tls = identify(&secure, expects_redis).await;
-            // A complaint about a certificate also shows that the server speaks TLS.
-            if !matches!(over_tls, Ok(Signature::NoTls) | Err(Problem { field: Field::Url, .. })) {
-                if !may_adapt {
-                    let message = format!("{} requires TLS. Turn on TLS.", url.location());
-                    return Err(Box::new((url, Problem::new(Field::Tls, message))));
-                }
-                (url, signature) = (secure, over_tls);
-            }
+            return Err(Box::new((url, Problem::new(Field::Url, message))));
         }
-        let result = match signature {
-            Ok(signature) => conclude(url.clone(), signature, may_adapt).await,
-            Err(problem) => Err(problem),
-        };
-        result.map_err(|problem| Box::new((url, problem)))
+        result
     })
+}
+
+/// Turns the first probe's outcome into a result. If the server rejected a plain probe, tries again with TLS.
+async fn follow_up(
+    mut url: ServerUrl,
+    mut signature: Result<Signature, Problem>,
+    expects_redis: bool,
+    may_adapt: bool,
+) -> Result<Detected, Box<(ServerUrl, Problem)>> {
+    if signature == Ok(Signature::Rejected)
+        && url.tls().is_none()
+        && let Ok(secure) = url.clone().with_tls(Some(TlsOptions::default()))
+    {
+        let over_tls = identify(&secure, expects_redis).await;
+        // A complaint about a certificate also shows that the server speaks TLS.
+        if !matches!(over_tls, Ok(Signature::NoTls) | Err(Problem { field: Field::Url, .. })) {
+            if !may_adapt {
+                let message = format!("{} requires TLS. Turn on TLS.", url.location());
+                return Err(Box::new((url, Problem::new(Field::Tls, message))));
+            }
+            (url, signature) = (secure, over_tls);
+        }
+    }
+    let result = match signature {
+        Ok(signature) => conclude(url.clone(), signature, may_adapt).await,
+        Err(problem) => Err(problem),
+    };
+    result.map_err(|problem| Box::new((url, problem)))
 }
 
 /// Returns whether a server that speaks Redis's protocol is an Onceover broker's own port.

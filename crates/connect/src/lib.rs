@@ -12,6 +12,7 @@
 mod all_queues;
 mod certificate_folder;
 mod detect;
+mod postgres;
 mod probe;
 mod problem;
 mod server_url;
@@ -44,7 +45,10 @@ enum Target {
 pub fn open(url: &ServerUrl) -> BoxFuture<'_, Result<Guarded>> {
     Box::pin(async move {
         let backend: Arc<dyn Writer> = match target(url)? {
-            Target::Redis(settings) => Arc::new(BullMq::open(settings).await?),
+            Target::Redis(settings) => match BullMq::open(settings).await {
+                Ok(backend) => Arc::new(backend),
+                Err(error) => return Err(postgres::correct_error(url, error).await),
+            },
             Target::Broker(address) => Arc::new(BrokerBackend::new(Client::connect(address).await?)),
         };
         Ok(Guarded::new(backend))

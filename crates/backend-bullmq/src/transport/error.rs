@@ -7,6 +7,8 @@ use std::io;
 
 /// The first version with `LPOS`.
 pub const REDIS_MIN: &str = "6.0.6";
+/// Ends the error for a server that closes a plain connection at the first request.
+pub const TLS_HINT: &str = " If the server requires TLS, use rediss://.";
 
 /// Converts an error while opening a socket.
 pub fn from_connect(error: &io::Error, address: &Address) -> Error {
@@ -48,7 +50,7 @@ pub fn from_redis(error: &RedisError, address: &Address) -> Error {
 pub fn from_first_request(error: &RedisError, address: &Address) -> Error {
     let mut converted = from_redis(error, address);
     if error.is_connection_dropped() {
-        converted.message.push_str(" If the server requires TLS, use rediss://.");
+        converted.message.push_str(TLS_HINT);
     }
     converted
 }

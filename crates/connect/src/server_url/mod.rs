@@ -75,6 +75,8 @@ pub enum AddressError {
         "the scheme is not supported. Use redis://, rediss:// (TLS), bunqueue://, bunqueues:// (TLS), an onceoverd link or HOST:PORT."
     )]
     Scheme,
+    #[error("Onceover cannot read a PostgreSQL database. {}", crate::postgres::ADVICE)]
+    Postgres,
     #[error("the text contains more than one address or other settings. Enter only the URL, with rediss:// for TLS.")]
     ExtraText,
     #[error(

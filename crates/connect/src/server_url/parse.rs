@@ -22,6 +22,10 @@ pub(super) fn address(text: &str) -> Result<ServerUrl, AddressError> {
         "redis+sentinel" | "rediss+sentinel" | "redis-sentinel" | "rediss-sentinel" | "sentinel" => {
             Err(AddressError::SentinelScheme)
         }
+        // Drivers have their own variants, such as `jdbc:postgresql` and `postgresql+asyncpg`.
+        scheme if scheme.split([':', '+']).any(|part| matches!(part, "postgres" | "postgresql")) => {
+            Err(AddressError::Postgres)
+        }
         _ => Err(AddressError::Scheme),
     }
 }
