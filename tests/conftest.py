@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from attach.servers import Program, Redis
-from kit.broker import ROOT, TARGET, Broker
+from kit.broker import BARE_ENV, ROOT, TARGET, Broker
 from kit.client_source import BUILD_FOLDER
 from stages import select, stage_of
 from suite.builds import build_commands
@@ -21,8 +21,7 @@ pytest_plugins = ["suite.recording"]
 NODE_CERTIFICATES = os.environ.pop("NODE_EXTRA_CA_CERTS", None)
 # Node 22 and newer, including the copy that Playwright starts, keep compiled scripts here.
 os.environ["NODE_COMPILE_CACHE"] = os.path.join(TARGET, "node-cache")
-# A busy machine must not make a search stop early, or an add count as slow.
-os.environ.setdefault("ONCEOVER_TEST_TIME_FACTOR", "100")
+os.environ.update(BARE_ENV)
 FAILED = pytest.StashKey[bool]()
 DELAY_SEED = os.environ.get("DELAY_SEED")
 

@@ -10,6 +10,7 @@ from playwright.sync_api import expect
 
 from attach.servers import Redis, onceoverd
 from kit.assertions import PATIENCE_S, contains, same, until
+from kit.broker import BARE_ENV
 from kit.certificates import authority
 from kit.mcp import Mcp
 
@@ -109,7 +110,7 @@ def test_password_variable_uses_tls(listener):
 
 def test_mcp_uses_tls(listener):
     """the MCP server also starts a handshake"""
-    with Mcp("mcp", f"redis://:{SECRET}@{listener.at}?ssl=true", env={}) as mcp:
+    with Mcp("mcp", f"redis://:{SECRET}@{listener.at}?ssl=true", env=BARE_ENV) as mcp:
         same(mcp.call("list_queues")[0], False)
     listener.expect_tls("mcp")
 

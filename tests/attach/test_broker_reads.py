@@ -70,9 +70,9 @@ def remote(request):
 
 
 @contextlib.contextmanager
-def window(remote):
+def window(remote, **env):
     """Yields a function that sends a request of the UI about the remote server."""
-    with Broker() as broker:
+    with Broker(env=env) as broker:
         at = broker.rpc({"type": "openPlace", "address": remote.address, "password": TOKEN})["address"]
         yield lambda **request: broker.rpc({**request, "at": at})
 
@@ -134,7 +134,7 @@ def test_refresh(remote):
     """refreshing a list or a job does not download unchanged large jobs again, and shows every change"""
     queue = f"{remote.name}-refreshed"
     jobs = [remote.push("refreshed", MEDIUM) for _ in range(12)]
-    with window(remote) as ask:
+    with window(remote, ONCEOVER_TEST_TIME_FACTOR="1") as ask:
         def listed():
             page = ask(type="jobs", queue=queue, state="waiting", filter="", limit=50)
             return page["next"] is None and sorted(row["id"].split("/")[-1] for row in page["rows"])

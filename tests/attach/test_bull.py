@@ -9,6 +9,7 @@ from attach.deployments import Cluster
 from attach.follower import Follower
 from attach.servers import Program, keys, onceoverd, rows
 from kit.assertions import contains, same, until
+from kit.broker import BARE_ENV
 from kit.mcp import Mcp
 
 
@@ -79,7 +80,7 @@ def test_stuck_keys_and_ids(redis, bullmq):
     for found in (keys(redis.url), queue.rows("keys")):
         same({key["key"]: (key["kind"], key["ownerState"], key["stuck"]) for key in found}, expected)
         same({key["key"] for key in found if key.get("mayBeStuck")}, {"account-8", "2"})
-    with Mcp("mcp", redis.url, env={}) as mcp:
+    with Mcp("mcp", redis.url, env=BARE_ENV) as mcp:
         contains(mcp.call("list_keys", queue="mail")[1], "account-8", "waited", "stuck")
     for key in ("waited", "delayed"):
         same(queue.do("add", key=key)["created"], False)
@@ -121,7 +122,7 @@ def test_past_adds(redis, bullmq):
     same(onceoverd("adds", redis.url, "--queue", "modern")[0], 0)
     code, out, err = onceoverd("adds", redis.url, "--queue", "bull3")
     assert code == 1 and "No adds found" not in out + err and "Bull does not record adds" in err, err
-    with Mcp("mcp", redis.url, env={}) as mcp:
+    with Mcp("mcp", redis.url, env=BARE_ENV) as mcp:
         contains(mcp.call("list_adds", queue="bull4")[1], "Bull does not record adds")
 
 

@@ -12,6 +12,7 @@ from attach.idle import Ui
 from attach.servers import HERE, Program, Redis, onceoverd, rows
 from conformance.drivers import HOUR, Bunqueue, Onceover
 from kit.assertions import contains, same, until
+from kit.broker import BARE_ENV
 from kit.clock import Clock
 from kit.mcp import Mcp
 from redis_server.client import Client
@@ -63,7 +64,7 @@ def level(is_stuck, may_be_stuck):
 
 
 def assert_commands_agree(address, expected):
-    with Mcp("mcp", address, env={}) as mcp:
+    with Mcp("mcp", address, env=BARE_ENV) as mcp:
         queue_lines = mcp.call("list_queues")[1].splitlines()
         for name, case in expected.items():
             code, listed = run_check("keys", address, "--queue", name)

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kit.assertions import PATIENCE_S, contains, same, until
-from kit.broker import DATA_FOLDER, Broker, closed_port, program
+from kit.broker import BARE_ENV, DATA_FOLDER, Broker, closed_port, program
 from kit.mcp import Mcp
 from kit.proxy import Proxy
 
@@ -30,7 +30,7 @@ def remote():
 
 
 def run(env, *args, code=0):
-    done = subprocess.run([program(), *map(str, args)], env=env, input="", capture_output=True, text=True, timeout=PATIENCE_S)
+    done = subprocess.run([program(), *map(str, args)], env=BARE_ENV | env, input="", capture_output=True, text=True, timeout=PATIENCE_S)
     assert done.returncode == code, f"{args[0]} exited with {done.returncode}: {done.stderr}"
     return done
 

@@ -5,14 +5,14 @@ import re
 import pytest
 
 from kit.assertions import contains, same
-from kit.broker import Broker
+from kit.broker import BARE_ENV, Broker
 from kit.mcp import Mcp
 from kit.ports import reserve_port
 
 
 @pytest.fixture
 def mcp(onceover_server):
-    with Mcp("mcp", onceover_server.address(), "--allow-changes", env={}) as client:
+    with Mcp("mcp", onceover_server.address(), "--allow-changes", env=BARE_ENV) as client:
         yield client
 
 
@@ -31,7 +31,7 @@ def fails(mcp, tool, **arguments):
 def test_starts_first():
     """the server lists its tools while the broker is down, reports the outage, and connects once the broker runs"""
     port = reserve_port()
-    with Mcp("mcp", "--port", str(port), env={}) as mcp:
+    with Mcp("mcp", "--port", str(port), env=BARE_ENV) as mcp:
         assert "explain_key" in mcp.tools()
         contains(fails(mcp, "list_queues"), str(port))
         with Broker(port=port):

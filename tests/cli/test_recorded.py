@@ -27,7 +27,7 @@ import pytest
 from cli import broker_commands, commands
 from conformance.drivers import HOUR, TOKEN, BullMq, Bunqueue, Onceover
 from kit.assertions import PATIENCE_S, same
-from kit.broker import DATA_FOLDER, Broker, closed_port, program
+from kit.broker import BARE_ENV, DATA_FOLDER, Broker, closed_port, program
 from kit.certificates import authority
 from kit.mcp import Mcp
 from kit.ports import reserve_port
@@ -178,7 +178,7 @@ def run_line(shared, stack, root, table, line):
               "data": broker.data, "link": f"{broker.url}/#token={broker.token}", "here": folder, "q": queue, **jobs}
     command, _, answer = line.format(**values).partition(" <<< ")
     args = shlex.split(command)
-    env = {"HOME": str(folder), "TCP_PORT": "0", "HTTP_PORT": "0"}
+    env = {**BARE_ENV, "HOME": str(folder), "TCP_PORT": "0", "HTTP_PORT": "0"}
     if table not in ("broker", "maintenance"):
         env |= {"TCP_PORT": str(broker.port), "AUTH_TOKENS": TOKEN}
     while args and re.match(r"[A-Z_]+=", args[0]):

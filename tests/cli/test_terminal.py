@@ -16,7 +16,7 @@ import pytest
 
 from conformance.drivers import TOKEN, BullMq
 from kit.assertions import PATIENCE_S, contains, same, until
-from kit.broker import Broker, closed_port, program
+from kit.broker import BARE_ENV, Broker, closed_port, program
 from kit.certificates import authority
 from kit.ports import reserve_port
 
@@ -31,7 +31,7 @@ class Terminal:
     def __init__(self, *args, columns=80, **env):
         reader, writer = pty.openpty()
         fcntl.ioctl(writer, termios.TIOCSWINSZ, struct.pack("4H", 24, columns, 0, 0))
-        self.process = subprocess.Popen([program(), *map(str, args)], stdin=subprocess.DEVNULL, stdout=writer, stderr=writer, env=env)
+        self.process = subprocess.Popen([program(), *map(str, args)], stdin=subprocess.DEVNULL, stdout=writer, stderr=writer, env=BARE_ENV | env)
         os.close(writer)
         self.data, self.thread = b"", threading.Thread(target=self._read, args=(reader,), daemon=True)
         self.thread.start()
@@ -53,8 +53,8 @@ class Terminal:
 
 
 def run(*args, stdout=subprocess.PIPE, **env):
-    return subprocess.run([program(), *map(str, args)], stdin=subprocess.DEVNULL, stdout=stdout, stderr=subprocess.PIPE, text=True, env=env,
-                          timeout=PATIENCE_S)
+    return subprocess.run([program(), *map(str, args)], stdin=subprocess.DEVNULL, stdout=stdout, stderr=subprocess.PIPE, text=True,
+                          env=BARE_ENV | env, timeout=PATIENCE_S)
 
 
 def visible_lines(output):

@@ -13,7 +13,7 @@ from playwright.sync_api import expect
 
 from conformance.drivers import OnceoverLink
 from kit.assertions import PATIENCE_S, same
-from kit.broker import closed_port, program
+from kit.broker import BARE_ENV, closed_port, program
 
 REVERSED_QUEUE = "in\u202evoices"
 
@@ -33,7 +33,7 @@ def other(stack):
 def serve(address, **env):
     """Yields the read-write link, the read-only link and all output, and checks that no temporary file is left."""
     with tempfile.TemporaryDirectory(prefix="onceover-test-") as folder, tempfile.TemporaryDirectory(prefix="onceover-test-") as home:
-        process = subprocess.Popen([program(), address], env={"HOME": home, "TMPDIR": folder, **env}, stdout=subprocess.PIPE,
+        process = subprocess.Popen([program(), address], env={**BARE_ENV, "HOME": home, "TMPDIR": folder, **env}, stdout=subprocess.PIPE,
                                    stderr=subprocess.STDOUT, text=True)
         try:
             output = ""
@@ -100,5 +100,5 @@ def test_fails_at_once(bullmq_server):
     """a wrong password or port exits with code 1, without repeating the password"""
     with closed_port() as closed:
         for address in (bullmq_server.address(secret="s3cret"), bullmq_server.address(port=closed, secret="s3cret")):
-            done = subprocess.run([program(), address], env={}, capture_output=True, text=True, timeout=PATIENCE_S)
+            done = subprocess.run([program(), address], env=BARE_ENV, capture_output=True, text=True, timeout=PATIENCE_S)
             same((done.returncode, done.stdout, "s3cret" in done.stderr), (1, "", False))

@@ -6,6 +6,7 @@ import threading
 from conformance.drivers import HOUR
 from conformance.session import case, needs
 from kit.assertions import contains, same, until
+from kit.broker import BARE_ENV
 
 
 def add_duplicate(t):
@@ -69,7 +70,7 @@ def follow_adds(t):
     t.connect()
     t.require("liveAdds", lambda: t.cli("adds", "--follow", code=1))
     adds = []
-    with subprocess.Popen(t.command("adds", "--follow"), env={}, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as follower:
+    with subprocess.Popen(t.command("adds", "--follow"), env=BARE_ENV, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as follower:
         reader = threading.Thread(target=lambda: adds.extend(map(json.loads, follower.stdout)))
         reader.start()
         try:

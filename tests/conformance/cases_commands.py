@@ -5,12 +5,13 @@ import subprocess
 from conformance.drivers import HOUR, BullMq, Bunqueue
 from conformance.session import case, needs
 from kit.assertions import PATIENCE_S, contains, same
-from kit.broker import program
+from kit.broker import BARE_ENV, program
 
 
 def run(t, name, *args, stdin=""):
     """Runs a command without a terminal."""
-    return subprocess.run(t.command(name, *args), input=stdin, env={}, capture_output=True, text=True, timeout=PATIENCE_S, start_new_session=True)
+    return subprocess.run(t.command(name, *args), input=stdin, env=BARE_ENV, capture_output=True, text=True, timeout=PATIENCE_S,
+                          start_new_session=True)
 
 
 def add(t, *args):
@@ -57,7 +58,7 @@ def pause_and_resume(t):
     job = t.server.add(t.queue)
 
     def listed():
-        output = subprocess.check_output([program(), "queues", t.address, "--json"], env={}, stderr=subprocess.DEVNULL, timeout=PATIENCE_S)
+        output = subprocess.check_output([program(), "queues", t.address, "--json"], env=BARE_ENV, stderr=subprocess.DEVNULL, timeout=PATIENCE_S)
         rows = map(json.loads, output.splitlines())
         return [(row["paused"], row["counts"]["waiting"], row["counts"]["failed"]) for row in rows if row["queue"] == t.queue]
 

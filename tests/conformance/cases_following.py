@@ -8,14 +8,14 @@ import threading
 from conformance.drivers import HOUR
 from conformance.session import case, needs
 from kit.assertions import contains, same, until
-from kit.broker import program
+from kit.broker import BARE_ENV, program
 
 
 @contextlib.contextmanager
 def following(t, queue):
     """Runs `adds --follow` on all queues, and yields the printed adds once it is following `queue`."""
     adds, command = [], [program(), "adds", t.address, "--follow", "--json"]
-    with subprocess.Popen(command, env={}, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as follower:
+    with subprocess.Popen(command, env=BARE_ENV, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as follower:
         reader = threading.Thread(target=lambda: adds.extend(map(json.loads, follower.stdout)))
         reader.start()
         try:

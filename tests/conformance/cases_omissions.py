@@ -3,6 +3,7 @@ import subprocess
 
 from conformance.session import case
 from kit.assertions import PATIENCE_S, contains, same
+from kit.broker import BARE_ENV
 
 
 @case
@@ -11,7 +12,7 @@ def misspelled_queue(t):
     right, t.queue = f"{t.queue}orders", f"{t.queue}ordres"
     t.server.add(right, key="order")
     for command in ("keys", "jobs"):
-        done = subprocess.run(t.command(command), env={}, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        done = subprocess.run(t.command(command), env=BARE_ENV, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
         same((command, done.returncode, done.stdout), (command, 1, ""))
         contains(done.stderr, "ordres", "Did you mean", "orders")
     with t.mcp() as mcp:

@@ -7,6 +7,7 @@ import msgpack
 from conformance.drivers import HOUR, BullMq, Bunqueue
 from conformance.session import case, needs
 from kit.assertions import PATIENCE_S, contains, same
+from kit.broker import BARE_ENV
 
 ACTIONS = ("retry", "promote", "remove", "replay")
 # The requests that carry a retry or an add, on any server.
@@ -14,7 +15,7 @@ WRITES = (b"\r\nEVAL\r\n", b"RetryDlq", b"\xa4PUSH", b"/commands/PUSH")
 
 
 def stderr(t, name, *args):
-    return subprocess.run(t.command(name, *args), input="", env={}, capture_output=True, text=True, timeout=PATIENCE_S).stderr
+    return subprocess.run(t.command(name, *args), input="", env=BARE_ENV, capture_output=True, text=True, timeout=PATIENCE_S).stderr
 
 
 def check_table(t, mcp, table):

@@ -3,6 +3,7 @@ import subprocess
 
 from conformance.session import case
 from kit.assertions import PATIENCE_S, contains, same
+from kit.broker import BARE_ENV
 
 FIELDS = ("blocked", "stuck", "kind", "owner", "ownerState", "ttlMs", "explanation")
 
@@ -24,7 +25,7 @@ def why_in_every_front_end(t):
             contains(mcp.call("explain_key", queue=t.queue, key=text)[1], answer["explanation"], *(fix["command"] for fix in answer["fixes"]))
     t.queue_row()
     same([(one["queue"], one["owner"]) for one in t.rpc("why", key=job)["answers"]], [(t.queue, job)])
-    refused = subprocess.run(t.command("release", job), env={}, capture_output=True, text=True, timeout=PATIENCE_S)
+    refused = subprocess.run(t.command("release", job), env=BARE_ENV, capture_output=True, text=True, timeout=PATIENCE_S)
     contains(refused.stderr, "It is a job ID", t.cli("why", job)[0]["fixes"][0]["command"])
 
 
@@ -34,7 +35,7 @@ def why_names_similar_queues(t):
     t.server.add(f"{t.queue}invoices")
     t.connect()
     t.queue += "invioces"
-    done = subprocess.run(t.command("why", "order"), env={}, capture_output=True, text=True, timeout=PATIENCE_S)
+    done = subprocess.run(t.command("why", "order"), env=BARE_ENV, capture_output=True, text=True, timeout=PATIENCE_S)
     same((done.returncode, done.stdout), (1, ""))
     contains(done.stderr, "invoices")
     same(t.refusal("why", queue=t.queue, key="order"), "notFound")

@@ -5,7 +5,7 @@ import time
 import urllib.error
 
 from kit.assertions import PATIENCE_S, same, until
-from kit.broker import program
+from kit.broker import BARE_ENV, program
 from kit.mcp import Mcp
 
 POLL_MAX_S = 0.1
@@ -143,10 +143,10 @@ class Session:
 
     def cli(self, name, *args, code=0, address=None):
         """Runs a command on the case's queue, checks its exit code, and returns the objects that it prints."""
-        done = subprocess.run(self.command(name, *args, address=address), input="", env={}, capture_output=True, text=True, timeout=PATIENCE_S)
+        done = subprocess.run(self.command(name, *args, address=address), input="", env=BARE_ENV, capture_output=True, text=True, timeout=PATIENCE_S)
         assert done.returncode == code, f"{name} exited with {done.returncode}, not {code}: {done.stderr}"
         assert code == 0 or done.stderr or done.stdout, f"{name} failed without a reason"
         return [json.loads(line) for line in done.stdout.splitlines()]
 
     def mcp(self, *flags):
-        return Mcp("mcp", self.address, *flags, env={})
+        return Mcp("mcp", self.address, *flags, env=BARE_ENV)

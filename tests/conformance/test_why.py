@@ -15,7 +15,7 @@ import pytest
 
 from conformance.drivers import HOUR, TOKEN, BullMq, Bunqueue, Onceover
 from kit.assertions import PATIENCE_S, same
-from kit.broker import program
+from kit.broker import BARE_ENV, program
 
 DEFAULT_SEED = "1"
 SEED, ROUNDS, STEPS = os.environ.get("WHY_SEED", DEFAULT_SEED), int(os.environ.get("WHY_ROUNDS", 16)), 14
@@ -151,7 +151,7 @@ class Trial:
         self.server, self.seen, self.numbers = server, set(), itertools.count()
 
     def run(self, command, **more):
-        env = {"PATH": os.path.dirname(program()) + os.pathsep + os.environ["PATH"], self.server.secret: TOKEN}
+        env = {**BARE_ENV, "PATH": os.path.dirname(program()) + os.pathsep + os.environ["PATH"], self.server.secret: TOKEN}
         done = subprocess.run(command, env=env, capture_output=True, text=True, timeout=PATIENCE_S, **more)
         assert done.returncode == 0, f"{command} exited with {done.returncode}: {done.stderr}"
         assert TOKEN not in done.stdout + done.stderr, f"{command} printed the password"

@@ -35,6 +35,8 @@ DATA_FOLDER = "Library/Application Support/onceover" if sys.platform == "darwin"
 NAMES = ["TCP_PORT", "HTTP_PORT", "HOST", "BUNQUEUE_DATA_PATH", "DATA_PATH", "AUTH_TOKENS", "TLS_CERT_FILE", "TLS_KEY_FILE", "BEHIND_PROXY", "MAX_CONNECTIONS",
          "MAX_COMPLETED_JOBS", "TCP_IDLE_TIMEOUT_MS", "RATE_LIMIT_MAX_REQUESTS", "RATE_LIMIT_WINDOW_MS", "CORS_ALLOW_ORIGIN", "WEBHOOK_STRICT",
          "WEBHOOK_MAX_RETRIES", "WEBHOOK_RETRY_DELAY_MS", "ONCEOVER_REDIS_HOST", "ONCEOVER_REDIS_PORT"]
+# Even a program that inherits no environment needs this: a busy machine must not make a search stop early, or an add count as slow.
+BARE_ENV = {"ONCEOVER_TEST_TIME_FACTOR": os.environ.get("ONCEOVER_TEST_TIME_FACTOR", "100")}
 
 
 def program(name="onceoverd"):
@@ -64,7 +66,7 @@ class Broker:
         self.was_stopped, self.readers = False, []
         self.args, self.env, self.setup = list(args), dict(env or {}), setup
         # A command's entries appear in this broker's web UI if the command gets `activity_env`.
-        self.activity_env = {"ONCEOVER_ACTIVITY_LOG": os.path.join(tempfile.mkdtemp(dir=ACTIVITY_FOLDER), "activity.jsonl")}
+        self.activity_env = {**BARE_ENV, "ONCEOVER_ACTIVITY_LOG": os.path.join(tempfile.mkdtemp(dir=ACTIVITY_FOLDER), "activity.jsonl")}
         self.activity_env["ONCEOVER_SAVED_JOBS"] = os.path.join(os.path.dirname(self.activity_env["ONCEOVER_ACTIVITY_LOG"]), "saved-jobs.db")
         self.process, self.url, self.token, self.output = None, None, None, []
 

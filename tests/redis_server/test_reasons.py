@@ -12,7 +12,7 @@ import pytest
 
 from attach.servers import onceoverd, rows
 from kit.assertions import contains, same
-from kit.broker import PATIENCE_S, ROOT
+from kit.broker import BARE_ENV, PATIENCE_S, ROOT
 from kit.ephemeral import EphemeralBroker
 from kit.mcp import Mcp
 from redis_server.test_libraries import NODE_MODULES
@@ -236,5 +236,5 @@ def test_mcp_gives_the_advice_of_why(broker, library):
     url = f"bunqueue://127.0.0.1:{broker.port}"
     newest = rows("why", url, "--queue", "docs", "user:42")[0]["recentAdds"][0]["why"]
     contains(newest, "set `replace: true`")
-    with Mcp("mcp", url, env={}) as mcp:
+    with Mcp("mcp", url, env=BARE_ENV) as mcp:
         contains(mcp.call("explain_key", queue="docs", key="user:42")[1], newest)

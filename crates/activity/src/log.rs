@@ -2,6 +2,7 @@
 
 use crate::lines::{self, Update};
 use crate::{Change, Entry, Location, Recording, Server, Source, VARIABLE, file};
+use onceover_backend::budget::time_limit;
 use onceover_broker::DataLocation;
 use parking_lot::Mutex;
 use std::fs::File;
@@ -144,7 +145,7 @@ impl ActivityLog {
                 }
             }
             Store::Files(files) => {
-                let wait = self.write_wait.unwrap_or(WRITE_WAIT);
+                let wait = self.write_wait.unwrap_or_else(|| time_limit(WRITE_WAIT));
                 files.write(entry, seq, wait).unwrap_or_else(|cause| self.report(&cause));
             }
         }

@@ -9,6 +9,7 @@ use crate::key_limits::KeyLimits;
 use crate::key_table::KeyTable;
 use crate::log::Log;
 use crate::omissions::Source;
+use onceover_backend::budget::time_limit;
 use onceover_backend::{
     Add, Decision, Doubt, Duplicates, Error, ErrorKind, Instant, Key, KeyKind, Omission, Page, Queue, QueueName, System,
 };
@@ -193,7 +194,7 @@ impl Cache {
     /// Returns the current outage, which is either a failed request or one that has been pending too long.
     pub fn outage(&self) -> Option<Outage> {
         let unresponsive =
-            self.polling_since.filter(|started| started.elapsed() >= UNRESPONSIVE_AFTER).map(|started| {
+            self.polling_since.filter(|started| started.elapsed() >= time_limit(UNRESPONSIVE_AFTER)).map(|started| {
                 let seconds = started.elapsed().as_secs();
                 let since = self.now().saturating_sub_unsigned(seconds.saturating_mul(1_000));
                 let elapsed = duration(Millis(0_i64.saturating_add_unsigned(seconds.saturating_mul(1_000))));

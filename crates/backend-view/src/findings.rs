@@ -5,7 +5,7 @@ use crate::connection::Connection;
 use crate::poller::is_disconnected;
 use onceover_actions::patterns::copies::Limits;
 use onceover_actions::patterns::{self, Facts, Found, Patterns, Streak, Weight};
-use onceover_backend::budget::metered;
+use onceover_backend::budget::{metered, time_limit};
 use onceover_backend::{Backend, Error, Instant, Key, Queue, QueueIdentity, System};
 use onceover_monitoring::alerts::monitor::QueueMetrics;
 use onceover_views::api::view::UndetectedAlert;
@@ -105,13 +105,14 @@ impl Findings {
         now: i64,
     ) -> Result<usize, Error> {
         let started_at = Instant::now();
+        let queue_limits = Limits { time: time_limit(QUEUE_LIMITS.time), ..QUEUE_LIMITS };
         let mut bytes = 0;
         queues.sort_by_key(|(id, queue)| (self.by_queue.get(id).map(|last| last.started_at), Reverse(queue.waiting())));
         for (id, queue) in queues {
             // A queue's first search is never put off for its size, but then leaves out the queued jobs.
-            let limits = (bytes <= SEARCH_BYTES).then_some(QUEUE_LIMITS);
+            let limits = (bytes <= SEARCH_BYTES).then_some(queue_limits);
             let is_first = !self.by_queue.contains_key(&id);
-            if started_at.elapsed() > SEARCH_TIME || (limits.is_none() && !is_first) {
+            if started_at.elapsed() > time_limit(SEARCH_TIME) || (limits.is_none() && !is_first) {
                 self.is_behind = true;
                 break;
             }

@@ -3,6 +3,7 @@
 use crate::cache::Cache;
 use crate::connection::Connection;
 use crate::job_order::{Merged, Part, rank};
+use onceover_backend::budget::time_limit;
 use onceover_backend::{
     Backend, Instant, Job, JobState, JobsQuery as BackendQuery, Key, KeyKind, LARGE_BYTES, Omission, Pages, Queue,
 };
@@ -94,7 +95,7 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
         }
         drop(cache);
         if search.is_sorted() && search.scanned == 0 {
-            if !connection.origin.is_local() && started.elapsed() >= LIST_TIME_MAX {
+            if !connection.origin.is_local() && started.elapsed() >= time_limit(LIST_TIME_MAX) {
                 started = Instant::now();
                 search.sort_abandoned_at = Some(started);
                 search.rest = Some(connection.backend.jobs(backend_query(connection, query, &filter)));
@@ -104,7 +105,8 @@ pub async fn page(connection: &Connection, query: &JobsQuery) -> Result<JobsPage
         let awaits_rows = filter.is_empty() && search.rows.len() < search.previous_rows.max(from + 1);
         // A short local list is always read to its end, however busy the machine is.
         let may_stop = !connection.origin.is_local() || search.scanned > REMOTE_SHORT_LIST_MAX as u64;
-        if may_stop && started.elapsed() >= if awaits_rows || sorts { LIST_TIME_MAX } else { SEARCH_TIME_MAX } {
+        let time_max = if awaits_rows || sorts { LIST_TIME_MAX } else { SEARCH_TIME_MAX };
+        if may_stop && started.elapsed() >= time_limit(time_max) {
             search.interrupted_at = (search.rows.len() <= wanted).then(Instant::now);
             break;
         }

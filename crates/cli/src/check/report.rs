@@ -9,7 +9,7 @@ use crate::{progress, queues, search};
 use onceover_actions::patterns::copies::Limits;
 use onceover_actions::patterns::{self, Facts, Found, Patterns, Weight};
 use onceover_args::check::CheckOptions;
-use onceover_backend::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_TIME, metered};
+use onceover_backend::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_TIME, metered, time_limit};
 use onceover_backend::runs::EVIDENCE_MS;
 use onceover_backend::{
     Add, AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobIdScope, Key, KeyKind, Omission, Queue,
@@ -306,7 +306,7 @@ impl Checker<'_> {
             adds += page.rows.len() as u64;
             progress(&format!("Checked {}.", plural(adds, "add")));
             let is_recent = page.rows.last().is_none_or(|add| self.now.saturating_sub(add.at) <= EVIDENCE_MS);
-            if bytes > TWIN_SEARCH_BYTES || started.elapsed() > TWIN_SEARCH_TIME {
+            if bytes > TWIN_SEARCH_BYTES || started.elapsed() > time_limit(TWIN_SEARCH_TIME) {
                 if is_recent {
                     self.note(Weight::Partial, format!("Only the newest {} were checked.", plural(adds, "add")));
                     self.patterns.values_mut().for_each(|patterns| patterns.lacks_adds = true);
@@ -441,8 +441,9 @@ impl Checker<'_> {
         let Some(named) = candidates.find(|named| named.queue == name || queue.name.prefix.is_some()) else {
             return Ok(Found::default());
         };
-        let time =
-            self.deadline.map_or(TWIN_SEARCH_TIME, |deadline| deadline.saturating_duration_since(Instant::now()));
+        let time = self
+            .deadline
+            .map_or(time_limit(TWIN_SEARCH_TIME), |deadline| deadline.saturating_duration_since(Instant::now()));
         let patterns = self.patterns.remove(&queue.name).unwrap_or_default();
         patterns.finish(&named.backend, queue, Some(Limits { time, ..Limits::FULL }), self.now).await
     }

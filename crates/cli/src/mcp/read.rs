@@ -11,6 +11,7 @@ use onceover_actions::jobs;
 use onceover_args::check::CheckOptions;
 use onceover_args::choice::parse_state;
 use onceover_args::jobs::SearchText;
+use onceover_backend::budget::time_limit;
 use onceover_backend::{Add, AddsMode, Backend, Instant, Job, JobIdScope, JobsQuery, Key, KeyHealth, Queue, QueueName};
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
@@ -104,7 +105,7 @@ impl McpServer {
     )]
     async fn check(&self, Parameters(args): Parameters<CheckArgs>) -> Response {
         let options = CheckOptions { queues: Vec::from_iter(args.queue), ..CheckOptions::default() };
-        let deadline = Some(Instant::now() + response::SEARCH_TIME_MAX);
+        let deadline = Some(Instant::now() + time_limit(response::SEARCH_TIME_MAX));
         let report = check::report::read(&self.backend, &self.address, &options, deadline).await;
         Ok(check::command::as_text(&report.map_err(error_message)?))
     }

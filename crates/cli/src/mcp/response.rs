@@ -5,6 +5,7 @@ use crate::jobs::{as_text, excerpt};
 use crate::keys::unchecked_note;
 use crate::listing::Listing;
 use crate::mcp::size::{BODY_BYTES_MAX, encoded_len};
+use onceover_backend::budget::time_limit;
 use onceover_backend::{
     Add, Content, Duplicates, Job, JobDetail, JobState, Key, KeyKind, LARGE_BYTES, Omission, Queue, format_bytes,
 };
@@ -82,7 +83,8 @@ pub async fn list<T: Row>(
 ) -> Response {
     let Range { limit, offset } = range;
     let (offset, mut skipped) = (offset.unwrap_or(0), 0);
-    let (limit, deadline) = (limit.unwrap_or(ROWS_DEFAULT).clamp(1, ROWS_MAX), Instant::now() + SEARCH_TIME_MAX);
+    let limit = limit.unwrap_or(ROWS_DEFAULT).clamp(1, ROWS_MAX);
+    let deadline = Instant::now() + time_limit(SEARCH_TIME_MAX);
     let (mut lines, mut is_cut, mut timed_out) = (Vec::new(), Vec::new(), false);
     while lines.len() <= limit {
         // The deadline also interrupts a page, which can wait longer than this for a rate limit.

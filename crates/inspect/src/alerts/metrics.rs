@@ -1,6 +1,7 @@
 //! Serves the findings to Prometheus. Each scrape reads what has changed, so they stay current while no window is open.
 
 use crate::Inspector;
+use onceover_backend::budget::time_limit;
 use onceover_backend::{BoxFuture, Instant};
 use onceover_monitoring::alerts::metrics::status;
 use onceover_views::api::view::ApiError;
@@ -30,14 +31,17 @@ impl Inspector {
     pub fn is_home_up(&self) -> BoxFuture<'_, bool> {
         Box::pin(async move {
             let connections = self.connections().for_window(WINDOW);
-            matches!(tokio::time::timeout(RESPONSE_TIME_MAX, connections.responding_home()).await, Ok(Ok(_)))
+            matches!(
+                tokio::time::timeout(time_limit(RESPONSE_TIME_MAX), connections.responding_home()).await,
+                Ok(Ok(_))
+            )
         })
     }
 
     /// Returns the gauges for that server's findings.
     pub fn home_metrics(&self) -> BoxFuture<'_, String> {
         Box::pin(async move {
-            let deadline = Instant::now() + RESPONSE_TIME_MAX;
+            let deadline = Instant::now() + time_limit(RESPONSE_TIME_MAX);
             let connections = self.connections().for_window(WINDOW);
             let Ok(Ok(connection)) = tokio::time::timeout_at(deadline, connections.responding_home()).await else {
                 return status(false, false);
