@@ -232,6 +232,29 @@ pub struct JobDetail {
 }
 
 impl JobDetail {
+    /// Describes a job that its server no longer has, so that only its row and options are known.
+    pub fn of_removed(job: Job, options: Content) -> JobDetail {
+        JobDetail {
+            job,
+            options,
+            result: None,
+            progress: None,
+            worker: None,
+            is_locked: false,
+            stalls: None,
+            errors: Vec::new(),
+            logs: Vec::new(),
+            logs_total: 0,
+            parent: None,
+            children: Vec::new(),
+            has_more_children: false,
+            may_fail: false,
+            runs: Vec::new(),
+            omitted_runs: 0,
+            edits: Vec::new(),
+        }
+    }
+
     /// Returns when the connection that took an active job closed, if a broker has recorded that.
     pub fn disconnected_at(&self) -> Option<i64> {
         self.runs.last().filter(|run| self.job.state == JobState::Active && run.ended_at.is_none())?.disconnected_at

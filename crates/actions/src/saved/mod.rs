@@ -90,23 +90,5 @@ impl Copies {
 }
 
 pub fn detail(saved: &SavedJob) -> JobDetail {
-    JobDetail {
-        job: saved.row(),
-        options: saved.copy.options.as_str().into(),
-        result: None,
-        progress: None,
-        worker: None,
-        is_locked: false,
-        stalls: None,
-        errors: Vec::new(),
-        logs: Vec::new(),
-        logs_total: 0,
-        parent: None,
-        children: Vec::new(),
-        has_more_children: false,
-        may_fail: false,
-        runs: Vec::new(),
-        omitted_runs: 0,
-        edits: Vec::new(),
-    }
+    JobDetail::of_removed(saved.row(), saved.copy.options.as_str().into())
 }

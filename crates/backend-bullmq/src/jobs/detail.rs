@@ -50,25 +50,7 @@ async fn read_gone(conn: &Connection, keyspace: &Keyspace, id: &str) -> Result<O
     let responses = atomic::query(conn, &commands).await?;
     let [Value::Int(0), wait, paused, status @ ..] = responses.last().map_or(&[][..], list) else { return Ok(None) };
     let is_listed = is_present(wait) || is_present(paused) || state::parse(status).state.is_some();
-    Ok((is_listed && !is_marker(id)).then(|| JobDetail {
-        job: gone(keyspace, id),
-        options: Content::default(),
-        result: None,
-        progress: None,
-        worker: None,
-        is_locked: false,
-        stalls: None,
-        errors: Vec::new(),
-        logs: Vec::new(),
-        logs_total: 0,
-        parent: None,
-        children: Vec::new(),
-        has_more_children: false,
-        may_fail: false,
-        runs: Vec::new(),
-        omitted_runs: 0,
-        edits: Vec::new(),
-    }))
+    Ok((is_listed && !is_marker(id)).then(|| JobDetail::of_removed(gone(keyspace, id), Content::default())))
 }
 
 /// Reads a job; `None` if it does not exist. Large values are loaded only for the fields in `load`.
