@@ -261,8 +261,15 @@ impl Engine {
                 let from = after.as_ref().filter(|after| after.is_in(at, queue.id)).cloned();
                 for (position, generation) in queue.listed(*state, from.map(|from| from.position)) {
                     let job = self.job(generation);
-                    let action = if job.state_name(now) == *state { filter(job) } else { ScanAction::Skip };
-                    if action == ScanAction::Stop || page.jobs.len() == query.limit || page.scanned == PAGE_SCAN_MAX {
+                    // The filter may collect jobs, so it must not see the first one of the next page.
+                    let action = if page.jobs.len() == query.limit || page.scanned == PAGE_SCAN_MAX {
+                        ScanAction::Stop
+                    } else if job.state_name(now) == *state {
+                        filter(job)
+                    } else {
+                        ScanAction::Skip
+                    };
+                    if action == ScanAction::Stop {
                         page.next = Some(last.map_or_else(Cursor::start, |last| last.to_string()));
                         return page;
                     }
