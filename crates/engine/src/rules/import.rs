@@ -19,7 +19,7 @@ use crate::time::Timestamp;
 /// Whether an imported job can have its ID.
 #[derive(Clone, Copy, PartialEq)]
 enum IdStatus {
-    /// The ID is unused, or belongs to a finished job that the imported job replaces.
+    /// The ID is unused, or belongs to a completed job that the imported job replaces.
     Available,
     SameJob,
     PossiblySameJob,
@@ -95,8 +95,8 @@ impl Engine {
         let created_at = source.log_entry.created_at;
         if let Some(holder) = self.jobs.by_id(&source.id) {
             return if source.predecessors.contains(&holder.created_at) {
-                // bunqueue has reused the ID of a job that was imported earlier.
-                if holder.is_live() || holder.created_at > created_at {
+                // bunqueue has reused the ID of a job that was imported earlier. A failed job may have the only copy of its payload.
+                if holder.state != StoredState::Completed || holder.created_at > created_at {
                     IdStatus::OtherJob
                 } else {
                     IdStatus::Available
@@ -118,7 +118,7 @@ impl Engine {
         }
     }
 
-    /// Removes the finished job that used an available ID, as an add with that ID would.
+    /// Removes the completed job that used an available ID, as an add with that ID would.
     fn release_id(&mut self, now: Timestamp, id: &JobId) {
         if let Some(finished) = self.jobs.generation_of(id) {
             self.remove_job(finished, None, now);
