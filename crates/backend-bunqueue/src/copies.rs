@@ -6,6 +6,7 @@ use crate::packed::PackedRecord;
 use crate::{Client, Push, ServerKind, parse, replay};
 use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, Tie, check_size};
 use onceover_backend::{AddRequest, AddsMode, Decision, Error, ErrorKind, Job, LogSelection, Pages};
+use onceover_engine::model::job_spec::Payload;
 use onceover_wire::json::to_json;
 use serde_json::Value;
 
@@ -22,21 +23,22 @@ const TIE_FIELDS: [&str; 9] = [
     "ignoreDependencyOnFailure",
 ];
 
-impl Push {
-    /// Returns the copy of a job that this command would add again.
-    pub fn into_copy(mut self, job: Job) -> Result<JobCopy, Error> {
-        check_size(self.data.as_ref().map_or(0, |data| data.len() as u64))?;
-        if let Some(fields) = self.fields.as_object_mut() {
-            fields.retain(|name, value| !value.is_null() && name != "cmd" && name != "queue");
-        }
-        Ok(JobCopy {
-            job: Job { data: self.data.as_deref().map(to_json).unwrap_or_default().into(), ..job },
-            options: self.fields.to_string(),
-            packed: self.data,
-            ..JobCopy::default()
-        })
+/// Converts the fields of a `PUSH` command to [`JobCopy::options`].
+pub fn copy_options(mut fields: Value) -> String {
+    if let Some(fields) = fields.as_object_mut() {
+        fields.retain(|name, value| !value.is_null() && name != "cmd" && name != "queue");
     }
+    fields.to_string()
+}
 
+/// Creates the copy of a job with a MessagePack payload. Fails if the payload is too large.
+pub fn packed_copy(mut job: Job, options: String, packed: Option<Payload>) -> Result<JobCopy, Error> {
+    check_size(packed.as_ref().map_or(0, |data| data.len() as u64))?;
+    job.data = packed.as_deref().map(to_json).unwrap_or_default().into();
+    Ok(JobCopy { job, options, packed, ..JobCopy::default() })
+}
+
+impl Push {
     /// See [`Writer::request_of_copy`](onceover_backend::Writer::request_of_copy).
     pub fn request_of_copy(copy: &JobCopy, now: i64) -> AddRequest {
         let mut fields: serde_json::Map<String, Value> = serde_json::from_str(&copy.options).unwrap_or_default();
@@ -87,7 +89,7 @@ impl Client {
             // Generated IDs increase.
             rank: record["customId"].is_null().then_some(0),
             digest,
-            ..Push { fields, data: data?.map(|data| data[..].into()) }.into_copy(job)?
+            ..packed_copy(job, copy_options(fields), data?.map(|data| data[..].into()))?
         }))
     }
 

@@ -49,6 +49,7 @@ pub use crate::address::{Address, Security};
 pub use crate::backend::BrokerBackend;
 pub use crate::cache::Row;
 pub use crate::connection::Connection;
+pub use crate::copies::{copy_options, packed_copy};
 pub use crate::dependencies::{DEPENDENCIES_MAX, refresh_limit};
 pub use crate::flow_nodes::flow_node;
 pub use crate::flow_push::FlowPush;

@@ -1,7 +1,6 @@
 //! The only calls of the [`Writer`](crate::Writer) methods that can delete work. Each saves copies first, and then records which of
 //! the jobs were really deleted. A copy that cannot be saved does not stop the change.
 
-use crate::budget::BATCH_SIZE;
 use crate::deletions::{of_key, of_listed, of_target, with_deferred_add};
 use crate::saved::{CopyRead, CopyStore, Fate, JobCopy, ListOrder, current_store, needs_copy};
 use crate::{
@@ -61,7 +60,8 @@ impl Guarded {
         let now = self.now().await?;
         let mut unread: Vec<usize> = (0..jobs.len()).filter(|index| needs_copy(jobs[*index].state)).collect();
         while !unread.is_empty() {
-            let batch: Vec<Job> = unread.iter().take(BATCH_SIZE).map(|index| jobs[*index].clone()).collect();
+            let batch: Vec<Job> =
+                unread.iter().take(self.removal_batch_size()).map(|index| jobs[*index].clone()).collect();
             let reads = self.read(self.backend.read_copies(&batch)).await;
             let reads = reads.unwrap_or_else(|error| vec![Err(error); batch.len()]);
             let reads: Vec<(usize, CopyRead)> = unread.drain(..reads.len()).zip(reads).collect();
@@ -83,8 +83,8 @@ impl Guarded {
     }
 
     fn store_copies(&self, saved: &mut Saved, reads: Vec<(usize, CopyRead)>, order: ListOrder, now: i64) -> Result<()> {
-        let mut indexes = Vec::new();
-        let mut copies: Vec<JobCopy> = Vec::new();
+        let mut indexes = Vec::with_capacity(reads.len());
+        let mut copies: Vec<JobCopy> = Vec::with_capacity(reads.len());
         for (index, read) in reads {
             match read {
                 Ok(Some(mut copy)) => {

@@ -34,7 +34,7 @@ pub enum WriteAccess {
 /// - It belongs to one server. Once its address leads to another one, every call fails with [`ErrorKind::ServerChanged`].
 /// - A call that needs a missing [`Capability`] fails without reaching the backend.
 /// - Every remote call ends within [`CALL_TIMEOUT`]. A change that times out is reported as [`Outcome::Unknown`](crate::Outcome::Unknown).
-/// - Changes reach the backend in batches of at most [`BATCH_SIZE`](crate::budget::BATCH_SIZE), each with its own timeout.
+/// - Changes reach a remote server in batches of at most [`BATCH_SIZE`](crate::budget::BATCH_SIZE), each with its own timeout.
 /// - Unfinished and failed jobs are [saved](crate::saved) before they are deleted.
 /// - List rows hold no oversized values. [`Backend::load_job`] fetches those of a job.
 pub struct Guarded {
@@ -71,6 +71,15 @@ impl Guarded {
     /// Wraps a backend in this process, with write access. It cannot lose a response, so its calls have no timeout.
     pub fn in_process(backend: Arc<dyn Writer>) -> Guarded {
         Guarded { access: Mutex::new(WriteAccess::Always), is_in_process: true, ..Guarded::new(backend) }
+    }
+
+    /// Returns how many jobs are saved or purged at a time.
+    pub(crate) fn removal_batch_size(&self) -> usize {
+        if self.is_in_process && !self.system().is_on_redis() {
+            crate::budget::ENGINE_BATCH_SIZE
+        } else {
+            crate::budget::BATCH_SIZE
+        }
     }
 
     /// Returns another handle to the same backend, which is read-only until it gets write access of its own.

@@ -6,9 +6,10 @@ use crate::change::{quoted, shortened};
 use onceover_backend::saved::{CopyStore, Fate, JobCopy, ListOrder};
 use onceover_backend::{Content, JobState, Key, QueueName};
 use parking_lot::Mutex;
-use rusqlite::{Connection, OptionalExtension, TransactionBehavior, params};
+use rusqlite::{Connection, OptionalExtension, ToSql, TransactionBehavior, params};
 use serde::{Deserialize, Serialize};
 use std::hash::{BuildHasher, RandomState};
+use std::ops::Range;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -18,7 +19,11 @@ const NAME_CHARS_MAX: usize = 200;
 
 const INSERT: &str = "INSERT INTO jobs (status, queue, change, saved_at, removed_at, position, rank, id, state, is_deferred, tie, attempts,
   priority, added_at, runs_at, started_at, finished_at, key, name, options, error, data, packed)
-  VALUES ('sent', ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+  VALUES ";
+/// All rows of a statement share its first four parameters.
+const ROW: &str = "('sent', ?1, ?2, ?3, ?4, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+/// A statement for each row would take twice as long.
+const ROWS_PER_INSERT: usize = 50;
 
 /// One server's saved jobs, opened for one command or request.
 pub struct Archive {
@@ -97,52 +102,81 @@ impl Archive {
         connection.pragma_update(None, "synchronous", "FULL")?;
         let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
         let (mut room, full) = self.store.room(&transaction)?;
-        let saved_at = crate::recording::now();
-        let mut numbers = Vec::new();
+        let mut numbers = Vec::with_capacity(copies.len());
         for copies in copies.chunk_by(|a, b| a.job.queue == b.job.queue) {
             let queue = self.queue_number(&transaction, &copies[0].job.queue)?;
-            let mut insert = transaction.prepare(INSERT)?;
-            for copy in copies {
-                let Some(rest) = room.checked_sub(copy.bytes()) else {
+            let mut rest = copies;
+            while !rest.is_empty() {
+                let mut fitting = 0;
+                while fitting < rest.len().min(ROWS_PER_INSERT)
+                    && let Some(left) = room.checked_sub(rest[fitting].bytes())
+                {
+                    room = left;
+                    fitting += 1;
+                }
+                if fitting == 0 {
                     numbers.push(Err(full.clone()));
-                    continue;
-                };
-                room = rest;
-                let job = &copy.job;
-                let (position, rank) = replay_order(copy, order, self.sequence.fetch_add(1, Ordering::Relaxed));
-                let tie: Option<&str> = copy.tie.map(Into::into);
-                let attempts = job.attempts.map(u64::cast_signed);
-                let error = job.error.as_ref().and_then(Content::text);
-                numbers.push(Ok(insert.insert(params![
-                    queue,
-                    self.change,
-                    saved_at,
-                    now,
-                    position,
-                    rank,
-                    job.id,
-                    job.state.as_str(),
-                    copy.is_deferred_add,
-                    tie,
-                    attempts,
-                    job.priority,
-                    job.added_at,
-                    job.runs_at,
-                    job.started_at,
-                    job.finished_at,
-                    job.key,
-                    job.name,
-                    copy.options,
-                    error,
-                    job.data.known_text(),
-                    copy.packed.as_deref(),
-                ])?));
+                } else {
+                    numbers.extend(self.insert_rows(&transaction, queue, &rest[..fitting], order, now)?.map(Ok));
+                }
+                rest = &rest[fitting.max(1)..];
             }
         }
         transaction.commit()?;
         // An outcome that is lost is checked on the server.
         connection.pragma_update(None, "synchronous", "NORMAL")?;
         Ok(numbers)
+    }
+
+    /// Inserts copies with one statement, and returns their numbers.
+    fn insert_rows(
+        &self,
+        connection: &Connection,
+        queue: i64,
+        copies: &[JobCopy],
+        order: ListOrder,
+        now: i64,
+    ) -> Fallible<Range<i64>> {
+        let mut insert = connection.prepare_cached(&format!("{INSERT}{}", vec![ROW; copies.len()].join(",")))?;
+        let mut index = 0_usize;
+        let mut bind = |values: &[&dyn ToSql]| -> rusqlite::Result<()> {
+            for value in values {
+                index += 1;
+                insert.raw_bind_parameter(index, *value)?;
+            }
+            Ok(())
+        };
+        bind(params![queue, self.change, crate::recording::now(), now])?;
+        for copy in copies {
+            let job = &copy.job;
+            let (position, rank) = replay_order(copy, order, self.sequence.fetch_add(1, Ordering::Relaxed));
+            let tie: Option<&str> = copy.tie.map(Into::into);
+            let attempts = job.attempts.map(u64::cast_signed);
+            let error = job.error.as_ref().and_then(Content::text);
+            bind(params![
+                position,
+                rank,
+                job.id,
+                job.state.as_str(),
+                copy.is_deferred_add,
+                tie,
+                attempts,
+                job.priority,
+                job.added_at,
+                job.runs_at,
+                job.started_at,
+                job.finished_at,
+                job.key,
+                job.name,
+                copy.options,
+                error,
+                job.data.known_text(),
+                copy.packed.as_deref()
+            ])?;
+        }
+        let rows = i64::try_from(insert.raw_execute()?)?;
+        let end = connection.last_insert_rowid() + 1;
+        Ok(end - rows..end)
     }
 
     fn queue_number(&self, connection: &Connection, queue: &QueueName) -> Fallible<i64> {
@@ -167,6 +201,16 @@ fn replay_order(copy: &JobCopy, order: ListOrder, sequence: i64) -> (i64, i64) {
         }
         _ => (copy.queued_at, copy.rank.unwrap_or(sequence)),
     }
+}
+
+/// Applies an `UPDATE` or `DELETE` to the copies with these numbers, which are mostly consecutive.
+fn change_rows(connection: &mut Connection, change: &str, numbers: &[i64]) -> Fallible<()> {
+    let statement = format!("{change} WHERE number BETWEEN ? AND ?");
+    let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    for range in numbers.chunk_by(|a, b| a + 1 == *b) {
+        transaction.prepare_cached(&statement)?.execute((range.first(), range.last()))?;
+    }
+    Ok(transaction.commit()?)
 }
 
 impl CopyStore for Archive {
@@ -198,8 +242,8 @@ impl CopyStore for Archive {
             let mut receipt = self.receipt.lock();
             receipt.saved += u64::from(copy.is_ok() && fate != Fate::Kept);
             match (copy, fate) {
-                (Ok(number), Fate::Removed) => removed.push(number.to_string()),
-                (Ok(number), Fate::Kept) => kept.push(number.to_string()),
+                (Ok(number), Fate::Removed) => removed.push(number),
+                (Ok(number), Fate::Kept) => kept.push(number),
                 (Ok(_), Fate::Unknown) | (Err(_), Fate::Kept) => {}
                 (Err(cause), _) => {
                     receipt.unsaved += 1;
@@ -209,9 +253,8 @@ impl CopyStore for Archive {
         }
         for (change, numbers) in [("UPDATE jobs SET status = 'removed'", removed), ("DELETE FROM jobs", kept)] {
             if !numbers.is_empty() {
-                let statement = format!("{change} WHERE number IN ({})", numbers.join(","));
                 // After an error, the copies stay unsettled, and the next reader checks them on the server.
-                let _ = self.store.write(|connection| Ok(connection.execute(&statement, [])?));
+                let _ = self.store.write(|connection| change_rows(connection, change, &numbers));
             }
         }
     }

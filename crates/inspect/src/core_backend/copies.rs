@@ -1,11 +1,13 @@
 //! Reads jobs and deferred adds exactly as they are stored.
 
-use crate::core_backend::{failure, job, read};
+use crate::core_backend::jobs::describe;
+use crate::core_backend::{failure, read};
 use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, Tie};
 use onceover_backend::{Job, Result};
-use onceover_backend_bunqueue::Push;
+use onceover_backend_bunqueue::{Push, copy_options, packed_copy};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::JobId;
+use onceover_engine::model::job::Job as EngineJob;
 use onceover_views::compose::send::command;
 
 fn ids(jobs: &[Job]) -> Vec<JobId> {
@@ -28,10 +30,20 @@ pub async fn payload_sizes(broker: &BrokerHandle, jobs: &[Job]) -> Result<Vec<Re
 pub async fn read_jobs(broker: &BrokerHandle, jobs: &[Job]) -> Result<Vec<CopyRead>> {
     let ids = ids(jobs);
     read(broker, move |core| {
-        let mut copies = Vec::new();
+        let mut copies = Vec::with_capacity(ids.len());
+        let mut previous = None;
+        let mut options = String::new();
         let mut bytes = 0;
         for id in &ids {
-            let copy = copy_of(core, id);
+            let Some(job) = core.engine.job_by_id(id) else {
+                copies.push(Ok(None));
+                continue;
+            };
+            if !previous.is_some_and(|previous| have_same_options(previous, job)) {
+                options = options_of(job);
+            }
+            previous = Some(job);
+            let copy = copy_of(core, job, options.clone());
             bytes += copy.iter().flatten().map(JobCopy::bytes).sum::<u64>();
             copies.push(copy);
             if bytes > COPY_BYTES_MAX {
@@ -43,20 +55,27 @@ pub async fn read_jobs(broker: &BrokerHandle, jobs: &[Job]) -> Result<Vec<CopyRe
     .await
 }
 
-fn copy_of(core: &CoreView<'_>, id: &JobId) -> CopyRead {
-    let Some(job) = core.engine.job_by_id(id) else { return Ok(None) };
-    let data = core.payload_of(job).map_err(|error| failure(format!("Cannot read a payload: {error}.")))?;
-    let is_in_flow = job.parent_id().is_some() || !job.children_ids().is_empty() || !job.depends_on().is_empty();
+fn have_same_options(a: &EngineJob, b: &EngineJob) -> bool {
+    !a.has_custom_id && !b.has_custom_id && a.dedup_key == b.dedup_key && a.priority == b.priority && a.spec == b.spec
+}
+
+fn options_of(job: &EngineJob) -> String {
     let mut fields = CoreView::rebuilt_fields(job, command);
     if job.priority != job.spec.priority {
         fields["priority"] = job.priority.into();
     }
-    Ok(Some(JobCopy {
-        tie: if is_in_flow { Some(Tie::Flow) } else { job.repeats().then_some(Tie::Schedule) },
-        queued_at: job.run_at.0,
-        rank: job.generation.0.try_into().ok(),
-        ..Push { fields, data }.into_copy(job::describe(core, job).0.job)?
-    }))
+    copy_options(fields)
+}
+
+fn copy_of(core: &CoreView<'_>, job: &EngineJob, options: String) -> CopyRead {
+    let data = core.payload_of(job).map_err(|error| failure(format!("Cannot read a payload: {error}.")))?;
+    let is_in_flow = job.parent_id().is_some() || !job.children_ids().is_empty() || !job.depends_on().is_empty();
+    let mut copy = packed_copy(describe(core, job), options, data)?;
+    copy.job.runs_at = Some(job.run_at.0);
+    copy.tie = if is_in_flow { Some(Tie::Flow) } else { job.repeats().then_some(Tie::Schedule) };
+    copy.queued_at = job.run_at.0;
+    copy.rank = job.generation.0.try_into().ok();
+    Ok(Some(copy))
 }
 
 pub async fn read_deferred_add(broker: &BrokerHandle, owner: &Job) -> CopyRead {

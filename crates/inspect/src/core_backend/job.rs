@@ -59,7 +59,7 @@ fn first_wait(job: &Job) -> FirstWait {
 }
 
 /// Returns the payload separately. The options, the result and the log are not loaded, because JSON cannot express them exactly.
-pub fn describe(core: &CoreView<'_>, job: &Job) -> (JobDetail, Option<Payload>) {
+fn describe(core: &CoreView<'_>, job: &Job) -> (JobDetail, Option<Payload>) {
     let mut data = job_data(core, job.generation);
     // The payload of a finished job is not in memory.
     if job.changed_links().is_some()
