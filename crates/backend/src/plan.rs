@@ -136,6 +136,9 @@ impl Guarded {
             }
         }
         change.sort_to_run(&mut open);
+        if change == JobChange::Remove && selection == Selection::Named {
+            self.sort_ties_as_listed(&mut open).await;
+        }
         // A selection by state retries only the first of several jobs with one key, which should be the newest.
         let prefers_newest = change == JobChange::Retry && selection == Selection::Matching;
         if prefers_newest {

@@ -1,6 +1,13 @@
 //! The order in which a bulk change queues its jobs.
 
-use crate::{Job, JobChange};
+use crate::budget::time_limit;
+use crate::{Backend, BoxFuture, Guarded, Instant, Job, JobChange, JobState, JobsQuery};
+use std::collections::{HashMap, HashSet};
+use std::time::Duration;
+
+/// The limits of the search for the positions of selected jobs.
+const SEARCH_ROWS_MAX: usize = 10_000;
+const SEARCH_TIME: Duration = Duration::from_secs(2);
 
 impl JobChange {
     /// Sorts jobs from the order of their list into the order in which they should run: delayed jobs by their due time, and others by
@@ -42,5 +49,52 @@ impl Job {
             Some(options) => options.has_generated_id && self.links.origin.is_none_or(|origin| origin.is_independent),
             None => self.id.parse::<u64>().is_ok(),
         }
+    }
+}
+
+impl Guarded {
+    /// Sorts the queued jobs whose order only their list shows, so that their copies do not come back in the order of the user's clicks.
+    pub(crate) fn sort_ties_as_listed<'a>(&'a self, jobs: &'a mut [Job]) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            let deadline = Instant::now() + time_limit(SEARCH_TIME);
+            for state in [JobState::Waiting, JobState::Prioritized, JobState::Delayed] {
+                let mut queues: HashMap<String, Vec<usize>> = HashMap::new();
+                for (index, job) in jobs.iter().enumerate() {
+                    if job.state == state && job.links.add_number.is_none() && !job.has_ascending_id() {
+                        queues.entry(job.queue.to_string()).or_default().push(index);
+                    }
+                }
+                for (queue, indexes) in queues {
+                    let times: HashSet<_> = indexes.iter().map(|index| jobs[*index].added_at).collect();
+                    if times.len() == indexes.len() {
+                        continue;
+                    }
+                    let mut sorted: Vec<Job> = indexes.iter().map(|index| jobs[*index].clone()).collect();
+                    let query =
+                        JobsQuery { queue: Some(queue), states: vec![state], skip_data: true, ..JobsQuery::default() };
+                    self.sort_as_listed(&mut sorted, query, deadline).await;
+                    for (index, job) in indexes.into_iter().zip(sorted) {
+                        jobs[index] = job;
+                    }
+                }
+            }
+        })
+    }
+
+    /// Puts the jobs that are not found last. An error only ends the search, because it must not block a removal.
+    async fn sort_as_listed(&self, jobs: &mut [Job], query: JobsQuery, deadline: Instant) {
+        let mut positions: HashMap<String, usize> = HashMap::new();
+        let mut pages = self.jobs(query);
+        while positions.len() < SEARCH_ROWS_MAX
+            && Instant::now() < deadline
+            && jobs.iter().any(|job| !positions.contains_key(&job.id))
+            && let Ok(Some(page)) = pages.next().await
+        {
+            for job in page.rows {
+                let position = positions.len();
+                positions.entry(job.id).or_insert(position);
+            }
+        }
+        jobs.sort_by_key(|job| positions.get(&job.id).copied().unwrap_or(usize::MAX));
     }
 }

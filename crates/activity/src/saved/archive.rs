@@ -199,6 +199,7 @@ fn replay_order(copy: &JobCopy, order: ListOrder, sequence: i64) -> (i64, i64) {
             let is_reversed = copy.is_lifo != (order == ListOrder::NextLast);
             (0, if is_reversed { -sequence } else { sequence })
         }
+        (JobState::Waiting, _) if copy.is_lifo => (copy.queued_at, copy.rank.unwrap_or(-sequence)),
         _ => (copy.queued_at, copy.rank.unwrap_or(sequence)),
     }
 }
