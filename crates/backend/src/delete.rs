@@ -10,15 +10,16 @@ use crate::{
 use onceover_engine::model::key;
 use std::sync::Arc;
 
-/// The copies of one batch.
-struct Saved {
+/// The copies of one batch. Unless they are settled, their next reader asks the server whether the jobs still exist.
+pub struct Saved {
     store: Option<Arc<dyn CopyStore>>,
     /// The index of a deleted job, with the number of its copy or the reason why it has none.
     copies: Vec<(usize, Result<i64, String>)>,
 }
 
 impl Saved {
-    fn settle(self, outcomes: Result<&[Outcome], &Error>) {
+    /// Records the outcome of each job, in the order in which the jobs were given.
+    pub fn settle(self, outcomes: Result<&[Outcome], &Error>) {
         let Some(store) = self.store else { return };
         let fate = |index: usize| match outcomes.map(|outcomes| outcomes.get(index)) {
             Ok(Some(Outcome::Applied)) => Fate::Removed,
@@ -38,6 +39,11 @@ impl Saved {
 }
 
 impl Guarded {
+    /// Saves the jobs that a command will delete as a side effect. The caller sends the command, and then settles the copies.
+    pub async fn save_before_command(&self, jobs: &mut [Job]) -> Result<Saved> {
+        self.save(jobs, ListOrder::Unknown).await
+    }
+
     /// Saves the [`Deletions`] in `jobs`, and gives each job the digest of its copy, so that a later edit makes it stale. Fails if the
     /// server does not respond.
     fn save<'a>(&'a self, jobs: &'a mut [Job], order: ListOrder) -> BoxFuture<'a, Result<Saved>> {

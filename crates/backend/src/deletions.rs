@@ -34,6 +34,12 @@ pub(crate) fn of_key(key: &Key) -> Job {
     with_deferred_add(job, key.has_deferred_add)
 }
 
+impl Deletions for Vec<Job> {
+    fn deletions(&self) -> Rows<'_> {
+        Box::new(self.iter().cloned())
+    }
+}
+
 impl Deletions for ChangeJobs {
     fn deletions(&self) -> Rows<'_> {
         let targets = if self.change == JobChange::Remove { &self.targets[..] } else { &[] };

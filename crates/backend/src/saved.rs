@@ -1,5 +1,7 @@
 //! The copies that are saved before a job is deleted (docs/removed-jobs.md).
 
+pub use crate::delete::Saved;
+
 use crate::budget::BATCH_SIZE;
 use crate::{
     AddRequest, Backend, BoxFuture, Content, Error, ErrorKind, Guarded, Job, JobState, Key, QueueIdentity, QueueName,

@@ -325,10 +325,10 @@ impl BrokerHandle {
     ///
     /// # Errors
     /// Another run is still sending, or the broker is not accepting clients.
-    pub fn start_run(&self, plan: RunPlan) -> Result<RunTag, StartRunError> {
+    pub fn start_run(&self, plan: RunPlan, saver: Arc<dyn run::RunSaver>) -> Result<RunTag, StartRunError> {
         let BrokerStatus::Listening { .. } = self.status() else { return Err(StartRunError::NotListening) };
         let _inside = self.0.runtime.enter();
-        run::start(&self.0.runs, &self.0.listener, plan)
+        run::start(&self.0.runs, &self.0.listener, plan, saver)
     }
 
     /// Returns the progress of the most recent run.

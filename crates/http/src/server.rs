@@ -61,7 +61,7 @@ impl HttpServer {
         let tokens = if broker.is_ephemeral() { tokens::generate() } else { tokens::load(&broker.data_file()) };
         let guard = Arc::new(Guard::new(tokens?, listen.remote_access)?);
         let server = inspector.local_server().map_err(io::Error::other)?.clone();
-        let rest = Arc::new(Rest::new(Arc::clone(&guard), server.clone(), rules).with_alerts_of(&inspector));
+        let rest = Arc::new(Rest::new(Arc::clone(&guard), server.clone(), rules).with_state_of(&inspector));
         // Fixed, so that the holder of a read-only link cannot turn read-only mode off.
         let read_only_settings = Settings::transient(true);
         let activity = inspector.activity().clone().with_source(Source::Web);

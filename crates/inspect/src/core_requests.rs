@@ -152,21 +152,23 @@ impl Inspector {
                 settings::change(self.local_server()?, &self.settings, change).await
             }
             BrokerAction::SetKeyWindow(window) => ui::keys::set_ttl(self.rows()?, window).await,
-            BrokerAction::FailJob { id } => single_job::fail(broker, plan, id).await,
+            BrokerAction::FailJob { id } => single_job::fail(self.rows()?, plan, id).await,
             BrokerAction::DrainQueue(QueueRef { queue }) => {
                 ui::purge::apply(self.rows()?, Action::Drain, &queue, plan).await
             }
             BrokerAction::ObliterateQueue(QueueRef { queue }) => {
                 ui::purge::apply(self.rows()?, Action::Obliterate, &queue, plan).await
             }
-            BrokerAction::ConfigureQueue(request) => queue_actions::configure(broker, request).await,
+            BrokerAction::ConfigureQueue(request) => queue_actions::configure(self.rows()?, request).await,
             BrokerAction::ActOnSchedule(request) => schedules::delete(broker, request).await,
             BrokerAction::AddWebhook(new) => webhooks::add(broker, new).await,
             BrokerAction::ActOnWebhook(request) => webhooks::act(broker, request).await,
             BrokerAction::UseRule(rule) => rules::change(broker, rule, plan).await,
             BrokerAction::ChangeLimits(change) => queue_limits::change(broker, change).await,
             BrokerAction::PauseGroup(request) => queue_limits::pause_group(broker, request).await,
-            BrokerAction::StartRun(request) => runs::start(broker, self.rows()?, request).await,
+            BrokerAction::StartRun(request) => {
+                runs::start(broker, self.rows()?, self.add_saver().await?, request).await
+            }
             BrokerAction::StopRun { id } => runs::stop(broker, id).await,
             BrokerAction::StartDemo => self.demo.start(self.local_server()?).await,
             BrokerAction::RemoveDemo => self.demo.remove(broker).await,

@@ -110,6 +110,12 @@ impl Inspector {
         self
     }
 
+    /// Saves removed jobs where another inspector of the same broker does.
+    #[must_use]
+    pub fn with_saved_jobs_of(self, other: &Inspector) -> Inspector {
+        Inspector { saved: other.saved.clone(), ..self }
+    }
+
     /// Records the result of the system's Save dialog. If the file exists, the user has agreed to replace it, so the next backup may.
     pub fn confirm_save_path(&self, chosen: Option<&Path>) {
         self.settings.swap_replaceable(chosen.filter(|path| path.exists()).map(Path::to_owned));

@@ -2,6 +2,8 @@
 //!
 //! A `queue` argument is what the caller typed; see [`QueueSystem::selects`]. Each function fails if the queues cannot be read.
 
+pub use crate::compose::add_saver::SavingAdd;
+
 use crate::core_backend::{CoreBackend, adds};
 use crate::local_queries::{system_of, unexpected_reply};
 use crate::query::core_access::read_core;
@@ -12,13 +14,11 @@ use crate::server::redis_lists::record_row;
 use crate::server::redis_lists::{add_row, key_row};
 use crate::{Inspector, LocalServer};
 use onceover_actions::why;
-use onceover_backend::{AddEdits, Backend, BoxFuture, Guarded, JobState, Key, Queue, QueueName, QueueSystem, Refusal};
-use onceover_backend_bunqueue::Push;
+use onceover_backend::{AddEdits, Backend, BoxFuture, JobState, Key, Queue, QueueName, QueueSystem, Refusal};
 use onceover_backend_view::{Connection, QueueKeyCounts};
 use onceover_broker::observe::prometheus::RedisQueue;
 use onceover_broker::{BrokerHandle, BrokerStatus, CoreView};
 use onceover_connect::ServerUrl;
-use onceover_engine::model::job_spec::Add;
 use onceover_views::api::request::{JobsQuery, QueueQuery};
 use onceover_views::api::result::{add_not_found, bad_request, not_found};
 use onceover_views::api::view::{ApiError, ApiErrorCode, JobRow, Reply};
@@ -300,7 +300,7 @@ pub fn why<'a>(server: &'a LocalServer, queue: &'a str, text: &'a str) -> BoxFut
 }
 
 /// Returns the logged bunqueue add `seq` as a replay sends it. The caller sends it, so that it is answered like any add over HTTP.
-pub fn add_for_replay(broker: &BrokerHandle, seq: u64) -> BoxFuture<'_, Result<Add>> {
+pub fn add_for_replay(inspector: &Inspector, seq: u64) -> BoxFuture<'_, Result<SavingAdd>> {
     Box::pin(async move {
         let refused = |reason: String| ApiError::new(ApiErrorCode::Refused, reason);
         let find = move |core: &CoreView<'_>| match core.add_log.get(seq) {
@@ -313,11 +313,11 @@ pub fn add_for_replay(broker: &BrokerHandle, seq: u64) -> BoxFuture<'_, Result<A
             }
             Some(entry) => Ok(adds::describe(entry)),
         };
-        let listed = read_core(broker, find).await??;
-        let backend = Guarded::in_process(Arc::new(CoreBackend(broker.clone())));
-        let original = backend.original_of_add(&listed, true).await.map_err(|error| refused(error.message))?;
+        let listed = read_core(inspector.broker()?, find).await??;
+        let saver = inspector.add_saver().await?;
+        let original = saver.backend.original_of_add(&listed, true).await.map_err(|error| refused(error.message))?;
         original.check(&AddEdits::default()).map_err(|refusal| refused(refusal.to_string()))?;
-        Push::from(&original.request).decode().map_err(|error| refused(error.message))
+        SavingAdd::new(saver, original.request).map_err(|error| refused(error.message))
     })
 }
 

@@ -1,6 +1,7 @@
 //! Answers the UI's requests about saved copies, for the local broker and for connections.
 
 use crate::Inspector;
+use crate::compose::add_saver::AddSaver;
 use crate::inspector::error;
 use crate::query::core_access::read_core;
 use onceover_actions::saved::{self, BringBack, Copies, LocalReplay, storage};
@@ -37,6 +38,7 @@ pub(crate) struct SavedState {
     plans: PlanStore<(BringBack, Vec<String>)>,
     local_plans: PlanStore<(QueueSystem, Plan<AddJob>)>,
     running: Arc<Mutex<HashMap<String, Weak<Archive>>>>,
+    replacing: Arc<tokio::sync::Mutex<()>>,
 }
 
 /// The server of one request, and its copies.
@@ -59,6 +61,17 @@ impl Inspector {
             running.insert(plan.to_owned(), Arc::downgrade(&archive));
         }
         archive
+    }
+
+    pub(crate) async fn add_saver(&self) -> Result<AddSaver, ApiError> {
+        let archive = Archive::new(&self.saved.store);
+        archive.set_server(self.local_key().await?);
+        Ok(AddSaver {
+            broker: self.broker()?.clone(),
+            backend: self.rows()?.backend().share(),
+            archive,
+            replacing: Arc::clone(&self.saved.replacing),
+        })
     }
 
     pub(crate) async fn local_key(&self) -> Result<ServerKey, ApiError> {

@@ -5,6 +5,7 @@
 use crate::common::client::RunTag;
 use crate::net::listener::{Listener, admit_run};
 use bytes::BytesMut;
+use onceover_backend::BoxFuture;
 use onceover_wire::frame::write_frame;
 use onceover_wire::json::to_json_value;
 use parking_lot::{Mutex, MutexGuard};
@@ -40,6 +41,15 @@ pub struct RunPlan {
     pub origin: Option<u64>,
 }
 
+/// Saves the jobs that a run's adds replace.
+pub trait RunSaver: Send + Sync {
+    /// Awaits `send`, which sends one add. Returns its response, and a warning if the add deleted a job that has no copy.
+    fn save_and_send<'a>(
+        &'a self,
+        send: BoxFuture<'a, io::Result<Value>>,
+    ) -> BoxFuture<'a, io::Result<(Value, Option<String>)>>;
+}
+
 /// Whether a run is still sending, or how it finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RunState {
@@ -66,7 +76,7 @@ pub struct RunStats {
     /// Stops increasing when the run finishes.
     pub elapsed: Duration,
     pub state: RunState,
-    /// Why a connection was lost, or otherwise the error of the first rejected add.
+    /// Why a connection was lost or a replaced job was not saved, or otherwise the error of the first rejected add.
     pub error: Option<String>,
 }
 
@@ -236,7 +246,12 @@ impl Run {
 }
 
 /// Starts a run. Must be called inside a tokio runtime.
-pub(crate) fn start(runs: &Runs, listener: &Arc<Listener>, plan: RunPlan) -> Result<RunTag, StartRunError> {
+pub(crate) fn start(
+    runs: &Runs,
+    listener: &Arc<Listener>,
+    plan: RunPlan,
+    saver: Arc<dyn RunSaver>,
+) -> Result<RunTag, StartRunError> {
     let run = runs.begin(&plan)?;
     let (tag, listener) = (run.tag, Arc::clone(listener));
     tokio::spawn(async move {
@@ -244,8 +259,9 @@ pub(crate) fn start(runs: &Runs, listener: &Arc<Listener>, plan: RunPlan) -> Res
         let mut connections = JoinSet::new();
         for _ in 0..plan.connections.min(plan.times) {
             let (listener, run, command) = (Arc::clone(&listener), Arc::clone(&run), Arc::clone(&command));
+            let saver = Arc::clone(&saver);
             connections.spawn(async move {
-                if let Err(error) = send_adds(&listener, &run, &command).await {
+                if let Err(error) = send_adds(&listener, &run, &command, &*saver).await {
                     run.record_error(format!("Connection lost: {error}."));
                 }
             });
@@ -258,16 +274,23 @@ pub(crate) fn start(runs: &Runs, listener: &Arc<Listener>, plan: RunPlan) -> Res
 }
 
 /// Opens one connection and sends adds until none is left, each after the response to the previous one.
-async fn send_adds(listener: &Listener, run: &Run, command: &[u8]) -> io::Result<()> {
+async fn send_adds(listener: &Listener, run: &Run, command: &[u8], saver: &dyn RunSaver) -> io::Result<()> {
     let at_limit = || io::Error::other(format!("Too many connections (max {})", listener.config.conns_max));
     let mut stream = admit_run(listener, run.tag).ok_or_else(at_limit)?;
     let mut frame = BytesMut::new();
     write_frame(&mut frame, |out| out.extend_from_slice(command));
     while run.wait_for_next().await {
-        stream.write_all(&frame).await?;
-        let mut response = vec![0; stream.read_u32().await? as usize];
-        stream.read_exact(&mut response).await?;
-        run.record(classify(&to_json_value(&response)));
+        let send = async {
+            stream.write_all(&frame).await?;
+            let mut response = vec![0; stream.read_u32().await? as usize];
+            stream.read_exact(&mut response).await?;
+            io::Result::Ok(to_json_value(&response))
+        };
+        let (response, warning) = saver.save_and_send(Box::pin(send)).await?;
+        if let Some(warning) = warning {
+            run.record_error(warning);
+        }
+        run.record(classify(&response));
     }
     Ok(())
 }

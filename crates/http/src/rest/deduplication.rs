@@ -212,11 +212,15 @@ pub async fn replay(
     }
     let seq = param(&params, "seq").parse();
     let seq = seq.map_err(|_| reject(StatusCode::BAD_REQUEST, "seq must be the number of an add"))?;
-    let add = add_for_replay(&rest.broker, seq).await.map_err(|error| match error.code {
+    let replay = add_for_replay(&rest.inspector, seq).await.map_err(|error| match error.code {
         ApiErrorCode::NotFound => reject(StatusCode::NOT_FOUND, &error.message),
         ApiErrorCode::Refused => reject(StatusCode::CONFLICT, &error.message),
         _ => reject(StatusCode::SERVICE_UNAVAILABLE, &error.message),
     })?;
-    let response = run_command(Command::Push { add, replay_of: Some(seq) }, &rest.broker).await?;
+    let send = run_command(Command::Push { add: replay.add.clone(), replay_of: Some(seq) }, &rest.broker);
+    let (response, warning) = replay.send(Box::pin(send), JsonResponse::to_value).await?;
+    if let Some(warning) = warning {
+        tracing::warn!(seq, ?warning, "a replay deleted a job that was not saved");
+    }
     Ok(respond(if response.ok { StatusCode::OK } else { StatusCode::BAD_REQUEST }, &response))
 }

@@ -82,10 +82,11 @@ impl Rest {
         Rest { guard, broker, rules, inspector: Inspector::new(server.clone()), server, hub, bodies, sockets }
     }
 
-    /// Reports the alerts of this inspector, and those of the server that it was started for.
+    /// Shares the alerts, connections and saved jobs of the UI's inspector.
     #[must_use]
-    pub fn with_alerts_of(self, other: &Inspector) -> Rest {
-        Rest { inspector: self.inspector.with_alerts_of(other).with_connections(other.connections().clone()), ..self }
+    pub fn with_state_of(self, other: &Inspector) -> Rest {
+        let inspector = self.inspector.with_alerts_of(other).with_saved_jobs_of(other);
+        Rest { inspector: inspector.with_connections(other.connections().clone()), ..self }
     }
 
     /// Returns the request's token. `Bearer ` is optional, as in bunqueue.

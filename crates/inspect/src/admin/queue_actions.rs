@@ -1,13 +1,16 @@
 //! Actions on an entire queue, executed with the same commands that clients use.
 
+use crate::core_backend::CoreRows;
+use crate::core_backend::side_effects::{excess_dead_letters, settle};
 use crate::query::core_access::{execute, read_core};
+use onceover_actions::ui::RowSource;
 use onceover_actions::ui::queues::queue_gone;
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, DeadLetterCommand, DlqPatch, QueueCommand, StallPatch};
 use onceover_engine::time::Millis;
 use onceover_views::api::result::{Outcome, bad_request, done, refused};
 use onceover_views::api::view::{ActionResult, ApiError, ConfigureQueue, RefusalCode};
-use onceover_views::text::words::code;
+use onceover_views::text::words::{code, plural};
 use std::sync::Arc;
 
 /// Returns a refusal if the queue does not exist. Clients may pause a future queue, but the UI acts only on existing
@@ -23,7 +26,8 @@ pub(crate) async fn refuse_if_missing(
 }
 
 /// Sets the queue's stall and dead letter options. `dead_max` must be at least 1.
-pub async fn configure(broker: &BrokerHandle, request: ConfigureQueue) -> Outcome {
+pub async fn configure(rows: &CoreRows, request: ConfigureQueue) -> Outcome {
+    let broker = &rows.broker;
     let ConfigureQueue { queue, config } = request;
     if config.dead_max == 0 {
         return Err(bad_request("config.deadMax: must be at least 1"));
@@ -48,10 +52,18 @@ pub async fn configure(broker: &BrokerHandle, request: ConfigureQueue) -> Outcom
         max_age: Some(config.dead_age_ms.map(ms)),
         max_entries: Some(config.dead_max),
     };
+    let queue = Arc::clone(&name);
+    let mut excess = read_core(broker, move |core| excess_dead_letters(core, &queue, config.dead_max as usize)).await?;
+    let mut message = format!("Saved the settings for {}.", code(&name));
+    if !excess.is_empty() {
+        message += &format!(" Removed {} above the new limit.", plural(excess.len() as u64, "dead letter"));
+    }
+    let saved = rows.backend().save_before_command(&mut excess).await?;
     let dead_letter_result =
         execute(broker, Command::DeadLetter(DeadLetterCommand::Configure { queue: Arc::clone(&name), patch })).await?;
+    settle(broker, saved, excess, dead_letter_result.is_ok()).await;
     Ok(match stall_result.and(dead_letter_result) {
-        Ok(_) => done(format!("Saved the settings for {}.", code(&name))),
+        Ok(_) => done(message),
         Err(text) => refused(RefusalCode::NotPossible, text),
     })
 }

@@ -1,5 +1,6 @@
 //! Converts the payloads of the local broker to and from editable text, and sends an add many times.
 
+pub(crate) mod add_saver;
 pub(crate) mod runs;
 
 use crate::query::core_access::read_core;

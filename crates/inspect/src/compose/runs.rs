@@ -1,5 +1,6 @@
 //! Starts, stops and reports on runs, which send one add many times.
 
+use crate::compose::add_saver::{AddSaver, SavingAdd};
 use crate::query::core_access::read_core;
 use onceover_actions::ui::adds;
 use onceover_actions::ui::details::DetailSource;
@@ -11,20 +12,23 @@ use onceover_views::api::request::StartRun;
 use onceover_views::api::result::{Outcome, done, refused};
 use onceover_views::api::view::{ActionResult, ApiError, ApiErrorCode, RefusalCode, RunProgress, RunView};
 use onceover_views::text::words::{count, duration, plural};
+use std::sync::Arc;
 use std::time::Duration;
 
-pub async fn start(broker: &BrokerHandle, source: &dyn DetailSource, request: StartRun) -> Outcome {
+pub async fn start(broker: &BrokerHandle, source: &dyn DetailSource, saver: AddSaver, request: StartRun) -> Outcome {
     let StartRun { add, times, gap_ms, connections } = request;
     let gap_max = u64::try_from(RUN_GAP_MAX.as_millis()).unwrap_or(u64::MAX);
     check_range("times", times, *RUN_TIMES.start(), *RUN_TIMES.end())?;
     check_range("connections", connections, *RUN_CONNECTIONS.start(), *RUN_CONNECTIONS.end())?;
     check_range("gapMs", gap_ms, 0, gap_max)?;
-    let command = match adds::plan(source, &add).await? {
-        Ok((plan, _)) => Push::from(&plan.request).encode().to_vec(),
+    let request = match adds::plan(source, &add).await? {
+        Ok((plan, _)) => plan.request.clone(),
         Err(invalid) => return Ok(refused(RefusalCode::Rejected, invalid.message)),
     };
+    let command = Push::from(&request).encode().to_vec();
+    let saver = Arc::new(SavingAdd::new(saver, request)?);
     let gap = Duration::from_millis(gap_ms);
-    let result = match broker.start_run(RunPlan { command, times, gap, connections, origin: add.origin }) {
+    let result = match broker.start_run(RunPlan { command, times, gap, connections, origin: add.origin }, saver) {
         Ok(_) => {
             let over = plural(u64::from(connections), "connection");
             done(format!("Sending {} over {over}.", plural(u64::from(times), "add")))

@@ -13,6 +13,7 @@ mod purge;
 mod queued;
 mod requests;
 mod row_source;
+pub mod side_effects;
 pub mod single_job;
 
 pub use row_source::CoreRows;

@@ -2,17 +2,20 @@
 
 use crate::core_backend::CoreRows;
 use crate::core_backend::jobs::{apply_plan, job_version};
+use crate::core_backend::side_effects::{deleted_by_failure, settle};
 use crate::jobs::actions::job_gone;
 use crate::jobs::allowed::{key_taken_by, refusal};
 use crate::query::core_access::read_core;
+use onceover_actions::saved::text::forecast;
 use onceover_actions::ui::{self, RowSource};
 use onceover_backend as backend;
-use onceover_broker::{BrokerHandle, CoreView};
+use onceover_broker::CoreView;
 use onceover_engine::api::command::PlannedChange;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Job;
 use onceover_views::api::result::{Outcome, done, refused};
 use onceover_views::api::view::{Action, ActionResult, ApiError, JobsPreview, RefusalCode};
+use onceover_views::text::plan::joined;
 use onceover_views::text::words::short_id;
 
 /// Says whether a skipped job is gone, has lost its key to another job, or has only changed.
@@ -31,17 +34,35 @@ pub(super) fn explain_skipped(core: &CoreView<'_>, action: Action, id: &JobId, r
 pub async fn preview_failure(rows: &CoreRows, id: String) -> Result<JobsPreview, ApiError> {
     let (job, found) = (JobId::parse(&id), rows.find_jobs(vec![id], true).await?);
     let plan = found.jobs.first().map(|job| job.version.clone()).unwrap_or_default();
-    let preview = JobsPreview { plan, ..ui::jobs::describe(rows, &found) };
+    let deleted = read_deleted(rows, job.clone()).await?;
+    let copies = forecast(rows.backend(), &deleted).await;
+    let preview = JobsPreview { plan, copies, ..ui::jobs::describe(rows, &found) };
     read_core(&rows.broker, move |core| match failable(core, &job) {
         Ok(job) => JobsPreview {
             possible: 1,
             keys: u64::from(core.engine.holds_key(job)),
-            note: dependent_note(core, job),
+            note: joined(dependent_note(core, job).into_iter().chain(deleted.iter().map(deletion_note))),
             ..preview
         },
         Err(refusal) => JobsPreview { note: Some(refusal.message), ..preview },
     })
     .await
+}
+
+async fn read_deleted(rows: &CoreRows, id: JobId) -> Result<Vec<backend::Job>, ApiError> {
+    read_core(&rows.broker, move |core| {
+        failable(core, &id).map(|job| deleted_by_failure(core, job)).unwrap_or_default()
+    })
+    .await
+}
+
+fn deletion_note(job: &backend::Job) -> String {
+    let cause = if job.state == backend::JobState::Failed {
+        "its queue has reached the dead letter limit"
+    } else {
+        "it has `removeOnFail`"
+    };
+    format!("Job {} will be deleted, because {cause}.", short_id(&JobId::parse(&job.id)))
 }
 
 fn dependent_note(core: &CoreView<'_>, job: &Job) -> Option<String> {
@@ -52,7 +73,8 @@ fn dependent_note(core: &CoreView<'_>, job: &Job) -> Option<String> {
 }
 
 /// Marks a job as failed, unless it has changed since its preview.
-pub async fn fail(broker: &BrokerHandle, plan: Option<&str>, id: String) -> Outcome {
+pub async fn fail(rows: &CoreRows, plan: Option<&str>, id: String) -> Outcome {
+    let broker = &rows.broker;
     let job = JobId::parse(&id);
     let label = short_id(&job);
     let version = match read_core(broker, move |core| failable(core, &job).map(|job| job_version(core, job))).await? {
@@ -60,7 +82,10 @@ pub async fn fail(broker: &BrokerHandle, plan: Option<&str>, id: String) -> Outc
         Ok(_) => return Ok(ui::jobs::job_changed(&label)),
         Err(refusal) => return Ok(*refusal),
     };
+    let mut deleted = read_deleted(rows, JobId::parse(&id)).await?;
+    let saved = rows.backend().save_before_command(&mut deleted).await?;
     let outcomes = apply_plan(broker, PlannedChange::Fail, vec![(&id, &version, false)]).await?;
+    settle(broker, saved, deleted, outcomes == [backend::Outcome::Applied]).await;
     Ok(match outcomes[..] {
         [backend::Outcome::Applied] => {
             ActionResult { job_id: Some(id), ..done(format!("Marked job {label} as failed.")) }
