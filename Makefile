@@ -149,7 +149,8 @@ audit: setup-lint ## Check dependencies for new RustSec and npm advisories (requ
 	npm --prefix ui audit --omit=dev
 
 screenshots: setup-test test-programs ## Save screenshots of every screen to target/screenshots and docs
-	@$(PYTHON) tests/screenshots.py
+	@$(PYTHON) -m pip install --quiet --disable-pip-version-check -r tests/requirements-screenshots.txt
+	@$(PYTHON) tests/screenshots.py $(ARGS)
 
 build: setup ui/dist/index.html ## Build optimized onceover and onceoverd executables in target/release
 	cargo build --release --package onceover --package onceover-headless --bins

@@ -2,7 +2,7 @@
 """Pictures of every scene (`kit/scenes.py`), in both themes and at both sizes, of a broker with made-up but real traffic.
 
 All of them go to the target folder's `screenshots`; those that the manual shows are copied to `docs`. Port 6789 must be free.
-`screenshots.py NAME` makes only those whose name contains it.
+`screenshots.py NAME` makes only those whose name contains it, and `screenshots.py docs` only the manual's, with its animation.
 """
 import os
 import shutil
@@ -10,6 +10,7 @@ import sys
 
 from playwright.sync_api import Error, sync_playwright
 
+import lesson_animation
 from attach import shop
 from attach.servers import Program, Redis
 from kit import night, showcase
@@ -23,8 +24,16 @@ SHOWN = {"showcase-1280x800-dark": "adds", "showcase-key-1280x800-dark": "keys",
          "attach-1280x800-dark": "attach", "night-1280x800-dark": "history"}
 
 
+def file_name(name, size, theme):
+    return f"{name}-{size[0]}x{size[1]}-{theme}"
+
+
+def is_wanted(wanted, name, size, theme):
+    return file_name(name, size, theme) in SHOWN if wanted == "docs" else wanted in name
+
+
 def shoot(stage, name, scene):
-    file = f"{name}-{stage.size[0]}x{stage.size[1]}-{stage.theme}"
+    file = file_name(name, stage.size, stage.theme)
     path = os.path.join(FOLDER, file + ".png")
     try:
         # Closes any dialog that the previous scene left open.
@@ -57,9 +66,14 @@ def main():
         for broker, scenes in ((store, showcase.SCENES), (full, SCENES), (empty, EMPTY), (empty, elsewhere), (past, {"night": SCENES["history"]})):
             for size in SIZES:
                 for theme in THEMES:
+                    names = [name for name in scenes if is_wanted(wanted, name, size, theme)]
+                    if not names:
+                        continue
                     stage = Stage(browser, broker, size, theme)
-                    missing += sum(not shoot(stage, name, scene) for name, scene in scenes.items() if wanted in name)
+                    missing += sum(not shoot(stage, name, scenes[name]) for name in names)
                     stage.close()
+        if wanted in ("", "docs", "lesson"):
+            lesson_animation.record(Stage(browser, store, lesson_animation.SIZE, "light"), os.path.join(ROOT, "docs", "lesson.gif"))
         browser.close()
         program.end()
         assert len(clients) == 3
