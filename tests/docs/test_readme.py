@@ -1,12 +1,14 @@
-"""The example programs in README.md, docs/clients.md and the Start screen run as written."""
+"""The example programs in README.md, the manual and the Start screen run as written."""
 import os
 import shlex
+import subprocess
 import sys
+from pathlib import Path
 
 import pytest
-from readme import BUN, runs, runs_first_bullmq_job, runs_start_program, runs_typescript, rust_package, with_modules
+from readme import BUN, example, runs, runs_first_bullmq_job, runs_start_program, runs_typescript, rust_package, with_modules
 
-from kit.assertions import contains
+from kit.assertions import contains, same
 from kit.broker import ROOT
 from kit.client_source import BUILD_FOLDER
 
@@ -16,6 +18,26 @@ START_SCRIPTS = {"typescript": ("start.ts", BUN), "python": ("start.py", sys.exe
 def test_first_bullmq_job(tmp_path):
     """the BullMQ program of README.md"""
     runs_first_bullmq_job(tmp_path)
+
+
+def test_first_bunqueue_job(tmp_path):
+    """the bunqueue program of README.md"""
+    same(runs_typescript(tmp_path, "README.md"), "")
+
+
+def test_bunqueue_options(tmp_path):
+    same(runs_typescript(tmp_path, "docs/options.md", "js").split(), ["true"] * 5)
+
+
+def test_bunqueue_options_with_bullmq(tmp_path, broker):
+    (tmp_path / "node_modules").mkdir()
+    (tmp_path / "node_modules/bullmq").symlink_to(Path(ROOT, "tests/attach/npm/node_modules/bullmq6"))
+    (tmp_path / "options.mjs").write_text(example("docs/options.md", "js", broker).replace("bunqueue/client", "bullmq"))
+    same(subprocess.check_output(["node", "options.mjs"], cwd=tmp_path, text=True).split(), ["true"] * 6)
+
+
+def test_conveyor_options(tmp_path):
+    same(runs(tmp_path, "conveyor.mjs", "mjs", ["node"], "docs/options.md").split(), ["true"] * 3)
 
 
 def test_typescript(tmp_path):
