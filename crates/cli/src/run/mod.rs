@@ -19,6 +19,8 @@ use std::time::Duration;
 
 const PROGRAM: &str = "onceoverd";
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// A launcher such as npm passes on the group's signal within this time.
+const ECHO_TIME: Duration = Duration::from_secs(1);
 /// The exit codes with which a shell reports a command that it cannot start.
 const NOT_EXECUTABLE: u8 = 126;
 const NOT_FOUND: u8 = 127;
@@ -66,7 +68,15 @@ async fn observe(options: &RunOptions) -> Result<u8> {
             return Ok(NOT_EXECUTABLE);
         }
     };
-    let verdict = match summary::print(&broker, &hook, &options.check).await {
+    let result = tokio::select! {
+        result = summary::print(&broker, &hook, &options.check) => result,
+        Ok(()) = wait_for_interrupt() => {
+            terminal::progress("");
+            warn("Interrupted before the command's adds were checked.");
+            Ok(FAILURE)
+        }
+    };
+    let verdict = match result {
         Ok(verdict) => verdict,
         Err(error) => {
             terminal::error(PROGRAM, &format!("Cannot check the command's adds. {error}"));
@@ -74,6 +84,13 @@ async fn observe(options: &RunOptions) -> Result<u8> {
         }
     };
     Ok(if code == 0 && options.fails_on_finding { verdict } else { code })
+}
+
+/// Waits for a new request to stop. The handlers that passed signals on to the command stay installed, so no signal ends this process.
+async fn wait_for_interrupt() -> io::Result<()> {
+    tokio::time::sleep(ECHO_TIME).await;
+    onceover_broker::signals::Signals::listen()?.next().await;
+    Ok(())
 }
 
 /// Names the speaker, because the command writes to the same stream.

@@ -3,17 +3,15 @@
 //! Ctrl-C reaches the whole process group, and many programs skip their cleanup if they get it twice. A signal does not say where it
 //! was sent, so an idle process in the same group serves as a witness: if the signal has ended it, the command has the signal too.
 
+use super::ECHO_TIME;
 use onceover_broker::signals::outlives_terminal;
 use rustix::process::Signal;
 use std::io;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, Stdio};
 use std::task::{Context, Poll};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use tokio::signal::unix::{self, SignalKind};
-
-/// A launcher such as npm passes on the group's signal within this time.
-const ECHO_TIME: Duration = Duration::from_secs(1);
 
 pub struct Signals {
     streams: Vec<(Signal, unix::Signal)>,

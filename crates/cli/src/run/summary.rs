@@ -77,7 +77,9 @@ fn describe_adds(scope: &Scope) -> String {
 fn warn_of_gaps(scope: &Scope, missing: u64) {
     if missing > 0 {
         let adds = plural(missing, "more add");
-        super::warn(&format!("Could not check up to {adds}, because of FLUSHDB, a reset, a crash or a size limit."));
+        super::warn(&format!(
+            "Could not check up to {adds}, because of FLUSHDB, a reset, a crash, or a size or time limit."
+        ));
     }
     if scope.unhooked > 0 {
         let adds = plural(scope.unhooked, "add");
