@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from kit.assertions import PATIENCE_S
+from kit.assertions import PATIENCE_S, until
 from kit.broker import ROOT, program
 from kit.mcp import Mcp
 
@@ -147,6 +147,25 @@ def test_threads_and_child_processes_that_share_a_helper():
     assert "This add: `helper.mjs:2`, called from `thread.mjs:2`. The first: `helper.mjs:2`, called from `child.mjs:2`." in done.stderr
 
 
+@pytest.mark.parametrize("library", ["bullmq6", "bunqueue"])
+def test_a_program_keeps_its_stack_settings_and_each_caller_of_a_helper_its_line(broker, library):
+    lines = [
+        f"{OPEN} const send = async (name) => {{ await queue.add(name, {{}}); }};",
+        "const standard = Error.prepareStackTrace;",
+        "const format = (error, frames) => standard(error, frames);",
+        "Object.assign(Error, { stackTraceLimit: 0, prepareStackTrace: format });",
+        "for (let round = 0; round < 3; round++) {",
+        "  await send('left');",
+        "  await send('right');",
+        "}",
+        f"console.log(`${{Error.stackTraceLimit}} ${{Error.prepareStackTrace === format}}`); {CLOSE}",
+    ]
+    Path("own.mjs").write_text("\n".join(lines))
+    done = run(broker.port, BUN if library == "bunqueue" else "node", "own.mjs", LIBRARY=library)
+    assert done.stdout == "0 true\n", done.stderr
+    assert [add["callers"][1] for add in rows(broker, "adds")] == [place("own.mjs", name) for name in ["left", "right"] * 3]
+
+
 def test_an_ignored_error_stays_unhandled_and_is_not_held_against_the_next_command(broker):
     done = run_lines(broker.port, "await queue.add('a', {}, { jobId: 'a-undefined' });", "queue.add('a', {}, { jobId: 'a:b' });")
     assert done.returncode == 1 and "Error: Custom Id cannot contain :" in done.stderr
@@ -221,6 +240,23 @@ def test_an_interrupt_arrives_once_and_the_temporary_broker_survives_it(send):
         process.terminate()
         assert (process.wait(PATIENCE_S), process.stdout.read()) == (9, "")
         assert "1 add (1 pending)" in process.stderr.read()
+
+
+def test_a_signal_ends_a_slow_summary(broker):
+    script = f"trap '' TERM; kill -STOP {broker.process.pid}; echo stopped"
+    command = [program(), "run", "--check", "--port", str(broker.port), "--", "sh", "-c", script]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+
+        def has_ended():
+            process.terminate()
+            return process.poll() is not None
+
+        try:
+            assert process.stdout.readline() == "stopped\n"
+            until("the summary is interrupted", has_ended)
+        finally:
+            broker.process.send_signal(signal.SIGCONT)
+        assert process.returncode == 1 and "Interrupted before" in process.stderr.read()
 
 
 def test_caller_text_is_bounded_and_escaped_and_a_replay_has_none(broker):

@@ -10,17 +10,23 @@ const { isDependency, userFrames } = require('./shared.cjs');
 const IS_BUN = 'bun' in process.versions;
 const CALLERS_MAX = 5;
 const STACK_FRAMES_MAX = 30;
-const STACK_NODES_MAX = 100_000;
+const STACKS_BYTES_MAX = 20_000_000;
+const STACK_NODE_BYTES = 200;
 const PATH_LENGTH_MAX = 500;
 
 /** @typedef {Map<unknown, StackNode> & { site?: string }} StackNode */
 
 /**
- * The known stacks, as a tree with a level for each frame's file and position.
+ * The known stacks, as a tree with a level for each frame's file and position, or one level for a stack's text.
  * @type {StackNode}
  */
 const stacks = new Map();
-let stackNodes = 0;
+let stacksBytes = 0;
+/**
+ * V8 captures faster into an object that already has a stack.
+ * @type {{ stack?: any }}
+ */
+const sharedHolder = {};
 /** @type {Map<string, { map: import('node:module').SourceMap, base: URL } | undefined>} */
 const sourceMaps = new Map();
 
@@ -33,7 +39,7 @@ function childOf(node, key) {
   if (!child) {
     child = new Map();
     node.set(key, child);
-    stackNodes++;
+    stacksBytes += STACK_NODE_BYTES + (typeof key === 'string' ? key.length : 0);
   }
   return child;
 }
@@ -44,38 +50,28 @@ function childOf(node, key) {
  * @param {NodeJS.CallSite[]} frames
  */
 function findStack(_error, frames) {
-  if (stackNodes > STACK_NODES_MAX) {
-    stacks.clear();
-    stackNodes = 0;
-  }
   let node = stacks;
-  for (const frame of frames) {
-    node = childOf(node, frame.getFileName());
-    // Only V8 has the position, which is cheaper than the line.
-    node = IS_BUN
-      ? childOf(childOf(node, frame.getLineNumber()), frame.getColumnNumber())
-      : childOf(node, frame.getPosition());
-  }
+  // The position is cheaper than the line.
+  for (const frame of frames) node = childOf(childOf(node, frame.getFileName()), frame.getPosition());
   return node;
 }
 
 /**
+ * Uses the program's formatter, in which tools such as tsx and Jest apply their source maps.
  * @param {Function} callee
- * @param {typeof Error.prepareStackTrace} format
  */
-function stackAbove(callee, format) {
-  const { stackTraceLimit, prepareStackTrace } = Error;
+function formatStack(callee) {
+  const error = new Error();
+  Error.captureStackTrace(error, callee);
+  return String(error.stack);
+}
+
+/** @param {number} limit */
+function setStackLimit(limit) {
   try {
-    Error.stackTraceLimit = STACK_FRAMES_MAX;
-    Error.prepareStackTrace = format;
-    // Other formatters expect a real error.
-    /** @type {{ stack?: any }} */
-    const holder = format === findStack ? {} : new Error();
-    Error.captureStackTrace(holder, callee);
-    return holder.stack;
-  } finally {
-    Error.stackTraceLimit = stackTraceLimit;
-    Error.prepareStackTrace = prepareStackTrace;
+    Error.stackTraceLimit = limit;
+  } catch {
+    // The program has frozen `Error`. `Reflect.set` would not throw, but is much slower.
   }
 }
 
@@ -137,17 +133,34 @@ function describe(stack) {
  * @returns {string}
  */
 function callSite(callee) {
+  const { stackTraceLimit, prepareStackTrace } = Error;
+  if (stacksBytes > STACKS_BYTES_MAX) {
+    stacks.clear();
+    stacksBytes = 0;
+  }
   try {
-    const stack = stackAbove(callee, findStack);
-    // The program may prevent changes to its formatter.
-    if (typeof stack === 'string') return describe(stack);
-    // Tools such as tsx and Jest apply their source maps only to the formatted stack.
-    stack.site ??= describe(String(stackAbove(callee, Error.prepareStackTrace)));
-    return stack.site;
+    Error.stackTraceLimit = STACK_FRAMES_MAX;
+    let stack;
+    try {
+      // Bun formats every stack, so there the text is the cheapest key.
+      Error.prepareStackTrace = IS_BUN ? /** @type {any} */ (undefined) : findStack;
+      const holder = IS_BUN ? {} : sharedHolder;
+      // Each frame between here and `callee` takes time, so this is not in a function of its own.
+      Error.captureStackTrace(holder, callee);
+      stack = holder.stack;
+    } finally {
+      Error.prepareStackTrace = prepareStackTrace;
+    }
+    // Node also returns text if the program prevents changes to its formatter.
+    const node = typeof stack === 'string' ? childOf(stacks, stack) : stack;
+    node.site ??= describe(formatStack(callee));
+    return node.site;
   } catch {
     // For example, the program has frozen `Error`.
     return JSON.stringify({ run: settings.run });
+  } finally {
+    setStackLimit(stackTraceLimit);
   }
 }
 
-module.exports = { IS_BUN, callSite };
+module.exports = { IS_BUN, callSite, setStackLimit };

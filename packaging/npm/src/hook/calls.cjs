@@ -1,7 +1,7 @@
 // Follows each call of an add method, and reports the calls that fail before anything is sent.
 'use strict';
 const { AsyncLocalStorage } = require('node:async_hooks');
-const { IS_BUN, callSite } = require('./callers.cjs');
+const { IS_BUN, callSite, setStackLimit } = require('./callers.cjs');
 const { attempt, isRunning, report, reportOnce, settings } = require('./run.cjs');
 const { deduplicationKey } = require('./shared.cjs');
 
@@ -176,7 +176,7 @@ function observeAdds(library, prototype, name, { jobsOf, soleWait }) {
       const limit = Error.stackTraceLimit;
       try {
         // Makes room for the frames of this function and of `storage.run`.
-        if (limit > 0) Reflect.set(Error, 'stackTraceLimit', limit + (wait ? 1 : 2));
+        if (limit > 0) setStackLimit(limit + (wait ? 1 : 2));
         if (wait) resumeAfter(wait, call);
         const result = wait ? original.apply(this, args) : storage.run(call, Reflect.apply, original, this, args);
         // The program gets the derived promise, so a rejection that it ignores is still unhandled.
@@ -186,7 +186,7 @@ function observeAdds(library, prototype, name, { jobsOf, soleWait }) {
       } finally {
         // Bull makes a new promise for each wait.
         if (wait) resumeAfter(findWait(this, args) ?? wait, undefined);
-        Reflect.set(Error, 'stackTraceLimit', limit);
+        setStackLimit(limit);
       }
     };
   });

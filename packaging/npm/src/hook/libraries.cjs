@@ -7,7 +7,6 @@ const { ADD_METHODS } = require('./shared.cjs');
 /** @typedef {(path: string) => any} Load Loads a path in the library's package. */
 
 const ARGUMENT_PREFIX = 'onceover-call-site ';
-const ADD_SCRIPT = /^add(Standard|Delayed|Prioritized|Parent)?Job(:|$)/;
 const BUNQUEUE_FLOW_METHODS = [...ADD_METHODS, 'addChain', 'addBulkThen', 'addTree'];
 const IS_OBSERVED = Symbol.for('onceover.hook');
 
@@ -51,13 +50,15 @@ function redisLibrary(clientOf, prefixOf) {
 /** @type {ProxyHandler<{ client: any, call: Call }>} */
 const APPEND_CALL_SITE = {
   get({ client, call }, name) {
-    if (typeof client[name] !== 'function') return client[name];
+    const value = client[name];
+    if (typeof value !== 'function') return value;
     return (/** @type {any[]} */ ...args) => {
-      if (ADD_SCRIPT.test(String(name === 'runCommand' ? args[0] : name)) && Array.isArray(args.at(-1))) {
-        args.push([...args.pop(), ARGUMENT_PREFIX + call.site]);
-        markSent(client, call);
-      }
-      return client[name](...args);
+      const script = String(name === 'runCommand' ? args[0] : name);
+      if (!script.startsWith('add') || !Array.isArray(args.at(-1))) return value.apply(client, args);
+      args.push([...args.pop(), ARGUMENT_PREFIX + call.site]);
+      const result = value.apply(client, args);
+      markSent(client, call);
+      return result;
     };
   },
 };
