@@ -44,6 +44,19 @@ def test_same_id_and_timestamp():
         contains(run_import(server.file, broker.data), "Already imported earlier: 1 job", "a different job here has the same ID")
 
 
+def test_a_reused_id_does_not_delete_a_failed_job():
+    with Server() as server, Broker() as broker, broker.connect() as local:
+        push(server.wire, jobId="same", data={"amount": 1})
+        stop(server)
+        run_import(server.file, broker.data)
+        ok(local.call("Discard", id="same"))
+        sql(server.file, "UPDATE jobs SET created_at = created_at + 1000")
+        contains(run_import(server.file, broker.data), "a different job here has the same ID")
+        same(local.call("GetState", id="same")["state"], "failed")
+        ok(broker.rpc({"type": "removeJob", "id": "same"}))
+        contains(run_import(server.file, broker.data), "Imported 1 waiting job.")
+
+
 def test_only_new_jobs():
     """finished, canceled and deleted things stay gone, after a restart and from a copy; new jobs come in"""
     with Server() as server, Broker() as broker:

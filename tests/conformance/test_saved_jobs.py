@@ -100,6 +100,20 @@ def test_a_cleaned_list_keeps_its_order(t):
     assert t.server.redis("LRANGE", "bull:q:wait", 0, -1) == order
 
 
+@on(*SERVERS)
+@pytest.mark.parametrize("lifo", [False, True])
+def test_selected_jobs_from_one_millisecond_keep_their_order(t, lifo):
+    for queue in ("q", "untouched"):
+        for name in "dbeac":
+            t.server.add(queue, jobId=f"{queue}-{name}", timestamp=1_000_000, lifo=lifo)
+    t.at = t.rpc("openPlace", address=t.address)["address"]
+    t.change("allowChanges", allowed=True)
+    removal = {"action": "remove", "jobs": {"by": "ids", "ids": [f"q/q-{name}" for name in "cadeb"]}}
+    change = t.change("bulkJobs", **removal, plan=t.rpc("jobsPreview", **removal)["plan"])["savedChange"]
+    confirm(t, "bringBack", id=change)
+    assert [t.server.take("q")[-1] for _ in range(5)] == [t.server.take("untouched")[-1] for _ in range(5)]
+
+
 @on("bullmq", "bull")
 def test_a_large_batch_is_saved_exactly(t):
     def read():
