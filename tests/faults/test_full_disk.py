@@ -5,6 +5,7 @@ The disk is a small tmpfs in a mount namespace, so these tests need root or unpr
 import contextlib
 import ctypes
 import os
+import re
 import subprocess
 from pathlib import Path
 
@@ -17,7 +18,7 @@ from redis_server.client import OK, RedisBroker, error_text
 
 
 class SmallDisk:
-    """A 6 MiB file system that is mounted at `folder`, but only in the namespace of the process `pid`."""
+    """A file system, of 6 MiB by default, that is mounted at `folder`, but only in the namespace of the process `pid`."""
 
     def __init__(self, folder, pid, namespaces):
         self.folder, self.pid, self.namespaces = folder, pid, namespaces
@@ -48,10 +49,11 @@ class SmallDisk:
 
 
 @pytest.fixture
-def disk(tmp_path):
+def disk(tmp_path, request):
+    size = getattr(request, "param", "6m")
     flags, namespaces = ("-m", ["mnt"]) if os.geteuid() == 0 else ("-rm", ["user", "mnt"])
     # The namespace lasts until the shell's standard input is closed.
-    command = ["unshare", flags, "sh", "-c", 'mount -t tmpfs -o size=6m tmpfs "$0" && echo mounted && read -r _', tmp_path]
+    command = ["unshare", flags, "sh", "-c", f'mount -t tmpfs -o size={size} tmpfs "$0" && echo mounted && read -r _', tmp_path]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as holder:
         assert holder.stdout.readline() == "mounted\n", "Cannot mount a tmpfs. Run as root, or enable unprivileged user namespaces."
         yield SmallDisk(tmp_path, holder.pid, namespaces)
@@ -122,3 +124,23 @@ def test_replacing_the_database(disk, tmp_path_factory, setting):
         same([name for name in disk.files() if name not in files and ".kept" not in name], [])
         disk.ballast.unlink()
         expect_after_kill(broker, accepted(broker))
+
+
+@pytest.mark.parametrize("disk", ["48m"], indirect=True)
+@pytest.mark.parametrize(("jobs", "size", "room_mib"), [(120, 100_000, 15), (600, 1_100, 1)])
+def test_saved_jobs_on_a_nearly_full_disk(disk, jobs, size, room_mib):
+    """a removal saves as many jobs as its preview promised, and erasing them needs less room than they take"""
+    disk.fill(leave=(32 + room_mib) << 20)
+    broker = Broker(env={"ONCEOVER_SAVED_JOBS": str(disk.folder)}, setup=disk._enter_namespaces)
+    with broker, broker.connect() as wire:
+        for _ in range(jobs // 20):
+            assert wire.call("PUSHB", queue="q", jobs=[{"data": {"text": "x" * size}}] * 20)["ok"]
+        removal = {"action": "remove", "jobs": {"by": "matching", "queue": "q", "filter": ""}}
+        preview = broker.rpc({"type": "jobsPreview", **removal})
+        promised = int(re.search(r"too full. A copy of (\d+) jobs", preview["copies"]["text"])[1])
+        result = broker.rpc({"type": "bulkJobs", "plan": preview["plan"], **removal})
+        saved = jobs - int(re.search(r"No copy was saved of (\d+)", result["detail"])[1])
+        assert promised <= saved < jobs
+        assert wire.call("Count", queue="q")["count"] == 0
+        disk.fill(leave=10 << 20)
+        contains(broker.rpc({"type": "eraseSavedJobs"})["message"], f"Erased {saved} saved jobs")

@@ -14,6 +14,8 @@ use std::sync::Arc;
 pub const COPY_BYTES_MAX: u64 = 8 * 1024 * 1024;
 /// The estimated size of a copy without its payload.
 const ROW_BYTES: u64 = 512;
+/// SQLite's page size.
+const PAGE_BYTES: u64 = 4096;
 
 tokio::task_local! {
     static STORE: Arc<dyn CopyStore>;
@@ -171,11 +173,20 @@ pub struct Forecast {
     pub cause: Option<String>,
 }
 
+/// Estimates how much a copy adds to the file. Rows share a page only if they fit in it whole.
+fn file_bytes(payload_bytes: u64) -> u64 {
+    let row = payload_bytes + ROW_BYTES;
+    let rest = row % PAGE_BYTES;
+    let rows_per_page = PAGE_BYTES / rest.max(ROW_BYTES);
+    // Page headers and indexes take a little more, and a preview must not promise too much.
+    row - rest + PAGE_BYTES / rows_per_page + row / 32
+}
+
 impl Forecast {
     fn count(&mut self, bytes: Result<u64>, room: &mut (u64, String)) {
-        match bytes {
-            Ok(bytes) if bytes + ROW_BYTES <= room.0 => {
-                room.0 -= bytes + ROW_BYTES;
+        match bytes.map(file_bytes) {
+            Ok(bytes) if bytes <= room.0 => {
+                room.0 -= bytes;
                 self.saved += 1;
             }
             other => {

@@ -18,6 +18,8 @@ const FILE_BYTES_DEFAULT: u64 = 512 * MEBIBYTE;
 const MEMORY_BYTES_MAX: u64 = 64 * MEBIBYTE;
 /// Copies leave this much of the disk to other programs, such as a broker.
 const DISK_RESERVE_BYTES: u64 = 32 * MEBIBYTE;
+/// Erasing writes as many bytes to the write-ahead log, which must fit in the reserve.
+const ERASE_STEP_BYTES: u64 = 4 * MEBIBYTE;
 const RETENTION_MS: i64 = 7 * 24 * 3_600_000;
 const LOCK_WAIT: Duration = Duration::from_secs(10);
 /// Identifies the file and its format.
@@ -123,7 +125,11 @@ impl SavedJobs {
         let path = self.file.clone().transpose()?;
         let describe = |error: Box<dyn std::error::Error>| {
             let place = path.as_ref().map_or_else(|| "memory".to_owned(), |path| path.display().to_string());
-            format!("Cannot use the saved jobs in {place}: {error}.")
+            let mut message = format!("Cannot use the saved jobs in {place}: {error}.");
+            if path.as_deref().and_then(free_disk_bytes).is_some_and(|free| free < MEBIBYTE) {
+                message += " The disk is full. Free some space, or delete that file to erase all copies.";
+            }
+            message
         };
         let mut slot = self.connection.lock();
         let connection = match slot.take() {
@@ -143,7 +149,7 @@ impl SavedJobs {
         let used = pragma(connection, "page_count")? * pragma(connection, "page_size")?;
         let room = limit.saturating_sub(used.unsigned_abs());
         if let Some(Ok(path)) = &self.file
-            && let Some(free) = free_disk_bytes(path).map(|free| free.saturating_sub(DISK_RESERVE_BYTES))
+            && let Some(free) = disk_room(path, used.unsigned_abs())
             && free < room
         {
             return Ok((free, format!("The disk that has {} is too full.", path.display())));
@@ -153,6 +159,16 @@ impl SavedJobs {
             format!("Saved jobs are limited to {}. Erase older ones, or raise {LIMIT_VARIABLE}.", format_bytes(limit)),
         ))
     }
+}
+
+/// Returns how much a database of `used` bytes may grow. Its write-ahead log comes out of the reserve, so that a removal has the room
+/// that its preview found.
+fn disk_room(path: &Path, used: u64) -> Option<u64> {
+    let size = |path: &Path| path.metadata().map_or(0, |file| file.len());
+    let mut log = path.as_os_str().to_owned();
+    log.push("-wal");
+    let own = size(path) + size(Path::new(&log)).min(DISK_RESERVE_BYTES);
+    Some(free_disk_bytes(path)?.saturating_add(own).saturating_sub(used + DISK_RESERVE_BYTES))
 }
 
 #[cfg(unix)]
@@ -232,7 +248,11 @@ fn create_tables(connection: &mut Connection, path: Option<&Path>) -> Fallible<(
 /// Deletes the matching copies, overwrites their pages, and empties the write-ahead log. Returns their number.
 pub(super) fn erase(connection: &Connection, condition: &str) -> Fallible<u64> {
     // Small steps keep the log short, and let other processes save in between.
-    let step = format!("DELETE FROM jobs WHERE number IN (SELECT number FROM jobs WHERE {condition} LIMIT 1000)");
+    let step = format!(
+        "WITH sizes AS (SELECT number, octet_length(data) + coalesce(length(packed), 0) AS size FROM jobs WHERE {condition} LIMIT 1000),
+         totals AS (SELECT number, sum(size) OVER (ORDER BY number) - size AS earlier FROM sizes)
+         DELETE FROM jobs WHERE number IN (SELECT number FROM totals WHERE earlier < {ERASE_STEP_BYTES})"
+    );
     let mut erased = 0;
     while let deleted @ 1.. = connection.execute(&step, [])? {
         erased += deleted as u64;
