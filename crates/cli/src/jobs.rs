@@ -127,7 +127,7 @@ pub async fn list(
     }
     if let (Some(command), false) = (undo, json) {
         note(format!(
-            "To bring back the last removal, or with --removed ID in place of --change one job:\n  {command}"
+            "To bring back the jobs of the last removal:\n  {command}\nFor one job, pass --removed ID instead of --change."
         ));
     }
     if has_gone {

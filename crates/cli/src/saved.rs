@@ -143,6 +143,15 @@ pub async fn bring_back(
     let print = |job: &Job, report: &AddReport| print_add(args.json, job, report);
     let sent = with_progress(archive, plan.total(), plan.apply(&copies, &print)).await;
     note(sent.message());
+    if let Some(error) = &sent.error
+        && recorder.is_some_and(Recorder::was_interrupted)
+    {
+        note(&error.message);
+        if !args.again {
+            note("To continue, repeat the command.");
+        }
+        return Ok(CHANGED);
+    }
     sent.error.map_or(Ok(if sent.left_out + sent.skipped > 0 { CHANGED } else { 0 }), Err)
 }
 
