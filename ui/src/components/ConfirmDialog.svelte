@@ -145,7 +145,7 @@
     {@render children()}
     {#if !permission}<AllowNote />{/if}
     {#if !live.connected}<p class="warn" role="status">The server is not connected.</p>{/if}
-    {#if isLate}<p class="warn" role="status">
+    {#if isLate}<p class="warn gap" role="status">
         Waiting for the server. Closing this dialog does not cancel the change. {progress}
       </p>{/if}
   </div>
