@@ -44,7 +44,7 @@ OURS = {
     "onceover-args": {"onceover-activity", "onceover-backend", "onceover-broker", "onceover-connect", "onceover-views", "onceover-maintenance", "onceover-terminal"},
     "onceover-cli": {"onceover-activity", "onceover-broker", "onceover-maintenance", "onceover-args", "onceover-views", "onceover-actions", "onceover-backend", "onceover-connect", "onceover-terminal"},
     "onceover-headless": {"onceover-activity", "onceover-args", "onceover-backend", "onceover-connect", "onceover-cli", "onceover-broker", "onceover-http", "onceover-inspect", "onceover-backend-view", "onceover-maintenance", "onceover-redis-server", "onceover-terminal", "onceover-ui-files", "onceover-version"},
-    "onceover-sim": {"onceover-engine", "onceover-store", "onceover-broker"},
+    "onceover-sim": {"onceover-engine", "onceover-keyspace", "onceover-store", "onceover-broker"},
     "onceover-test-features": set(),
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},
     "onceover-fuzz": {"onceover-keyspace", "onceover-redis-server", "onceover-engine", "onceover-wire", "onceover-store"},

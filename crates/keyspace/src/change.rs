@@ -86,7 +86,9 @@ pub enum Change {
 
 impl Change {
     /// Identifies the row. A key sorts before its elements.
-    fn row(&self) -> (KeyId, Option<&[u8]>) {
+    #[inline]
+    #[must_use]
+    pub fn row(&self) -> (KeyId, Option<&[u8]>) {
         match self {
             Change::PutKey(KeyRow { id, .. }) | Change::DeleteKey { id, .. } => (*id, None),
             Change::PutElement { key, name, .. } | Change::DeleteElement { key, name } => (*key, Some(name)),
@@ -100,7 +102,10 @@ impl Change {
         (id, u128::from_be_bytes(start))
     }
 
-    fn bytes(&self) -> usize {
+    /// Returns the estimated memory of the change.
+    #[inline]
+    #[must_use]
+    pub fn bytes(&self) -> usize {
         ELEMENT_OVERHEAD
             + match self {
                 Change::PutKey(row) => row.name.len() + row.value.as_ref().map_or(0, |value| value.len()),

@@ -12,10 +12,11 @@
 //! - An engine invariant fails.
 //! - A request has no response, or a job is unreachable, after the traffic has ended ([`world`]).
 //!
-//! The engine's model test checks the individual deduplication rules.
+//! The engine's model test checks the individual deduplication rules. [`keyspace`] is a separate simulation for Redis data.
 
 pub mod client;
 mod flows;
+pub mod keyspace;
 pub mod ledger;
 pub mod random;
 pub mod schedules;

@@ -1,9 +1,12 @@
 //! `onceover-sim` runs simulations with ascending seeds until one fails, and prints the command that replays it.
 
 use clap::Parser;
-use onceover_sim::Tally;
+use onceover_sim::{Tally, keyspace};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
+
+/// One seed in this many also simulates Redis data, which is slower because it uses real files.
+const KEYSPACE_INTERVAL: u64 = 20;
 
 /// Simulate crashes, power failures and failed commits
 #[derive(Parser)]
@@ -28,10 +31,15 @@ fn main() -> ExitCode {
     let time_max = args.minutes.map_or(Duration::MAX, |minutes| Duration::from_secs(60) * minutes);
     let started = Instant::now();
     let mut tally = Tally::default();
+    let mut coverage = keyspace::Coverage::default();
     let mut worlds = 0;
     while worlds < worlds_max && started.elapsed() < time_max {
         let seed = args.seed + worlds;
-        let Ok(more) = std::panic::catch_unwind(|| onceover_sim::run(seed, args.steps)) else {
+        let mut stored = Ok(());
+        if seed.is_multiple_of(KEYSPACE_INTERVAL) {
+            stored = keyspace::run(seed, args.steps, &mut coverage).inspect_err(|error| eprintln!("{error:#}"));
+        }
+        let (Ok(()), Ok(more)) = (stored, std::panic::catch_unwind(|| onceover_sim::run(seed, args.steps))) else {
             eprintln!("Failed. To replay: onceover-sim --seed {seed} --worlds 1 --steps {}", args.steps);
             return ExitCode::FAILURE;
         };
@@ -39,6 +47,6 @@ fn main() -> ExitCode {
         worlds += 1;
     }
     println!("{worlds} worlds from seed {}, {} steps each, {} s", args.seed, args.steps, started.elapsed().as_secs());
-    println!("{tally:#?}");
+    println!("{tally:#?}\n{coverage:#?}");
     ExitCode::SUCCESS
 }

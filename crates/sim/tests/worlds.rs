@@ -21,3 +21,13 @@ fn a_seed_replays_exactly() {
         assert_eq!(once, twice);
     }
 }
+
+#[test]
+fn redis_data_survives_crashes_and_outages_while_it_is_in_the_journal() {
+    let mut coverage = onceover_sim::keyspace::Coverage::default();
+    for seed in 1..=6 {
+        onceover_sim::keyspace::run(seed, 400, &mut coverage).unwrap();
+    }
+    assert!(coverage.kills > 5 && coverage.power_cuts > 5, "{coverage:?}");
+    assert!(coverage.backups > 5 && coverage.outages > 20, "{coverage:?}");
+}

@@ -9,7 +9,7 @@ use crate::identify::{FileKind, identify, is_wal_mode, open_immutable};
 use crate::lock_file::{FileLock, owner_only_options, with_suffix};
 use crate::schema::{self, APPLICATION_ID};
 use crate::wal_check::{WalStatus, wal_status};
-use crate::{permissions, space};
+use crate::{journal, permissions, space};
 use rusqlite::Connection;
 use rusqlite::config::DbConfig;
 use std::fs;
@@ -61,6 +61,7 @@ pub(crate) fn back_up_connection(conn: &Connection, file: &Path, target: &Path) 
     };
     let temp = TempDatabase(partial);
     temp.copy_from(conn, file)?;
+    journal::fold_copy(&temp.0, file)?;
     match link_new(&temp.0, target) {
         Err(cause) if cause.kind() == io::ErrorKind::AlreadyExists => Err(exists()),
         named => named.and_then(|()| sync_folder(target)).map_err(|cause| StoreError::from_io("write", target, cause)),

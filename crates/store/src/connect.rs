@@ -2,11 +2,13 @@
 
 use crate::backup::TempDatabase;
 use crate::checkpoint::Checkpoints;
-use crate::error::StoreError;
+use crate::error::{StoreError, program};
 use crate::file_watch::FileWatch;
+use crate::identify::{FileKind, identify};
 use crate::lock_file::owner_only_options;
 use crate::volume::Access;
-use crate::{schema, space};
+use crate::wal_check::{WalStatus, check_integrity, set_wal_aside, wal_status};
+use crate::{permissions, schema, space};
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, OpenFlags, OptionalExtension};
 use std::fs::{self, File};
@@ -47,6 +49,45 @@ pub(crate) fn create_folder(file: &Path) -> io::Result<()> {
     #[cfg(unix)]
     std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
     builder.create(folder)
+}
+
+/// Creates the database if it is missing, and handles external changes since the last run. Runs before the first connection. Returns
+/// warnings for the user.
+pub(crate) fn prepare(file: &Path) -> Result<Vec<String>, StoreError> {
+    let mut warnings = Vec::new();
+    // Check again, because another broker may have changed the file before the lock was acquired.
+    if identify(file)? == FileKind::Empty {
+        if let Some(kept) = set_wal_aside(file)? {
+            let kept = kept.display();
+            warnings.push(format!(
+                "The database was missing, so a new one was created. The write-ahead log of the old database was \
+                     moved to {kept}."
+            ));
+        }
+        create(file)?;
+    }
+    warnings.extend(permissions::restrict(file));
+    match wal_status(file) {
+        WalStatus::Matches => {}
+        WalStatus::Foreign => {
+            let kept = set_wal_aside(file)?.unwrap_or_default();
+            warnings.push(format!(
+                "The database file was replaced, but the write-ahead log of the previous database was left behind. \
+                 That log, which contains the previous database's last changes, was moved to {}. The new database was \
+                 not changed.",
+                kept.display()
+            ));
+        }
+        WalStatus::Missing => {
+            check_integrity(file)?;
+            warnings.push(format!(
+                "The database was copied without its -wal file while a broker was running, so the most recent jobs \
+                 may be missing. Use `{} backup FILE` to make complete copies.",
+                program()
+            ));
+        }
+    }
+    Ok(warnings)
 }
 
 /// Creates the database under a temporary name and then renames it. The file at `file` therefore always has Onceover's application ID, and

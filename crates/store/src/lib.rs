@@ -17,6 +17,7 @@ mod error;
 mod file_watch;
 mod identify;
 mod import_log;
+mod journal;
 mod keyspace;
 mod last_adds;
 mod load;
@@ -323,7 +324,7 @@ pub trait Storage: Send {
         self.load_keyspace()
     }
 
-    /// Returns the Redis keys that can mark a BullMQ or Bull queue, with the start of their values. Scans all keys.
+    /// Returns at least the Redis keys that can mark a BullMQ or Bull queue, with the start of their values. Scans all keys.
     ///
     /// # Errors
     /// The file cannot be read.
@@ -339,7 +340,7 @@ pub trait Storage: Send {
         Ok(false)
     }
 
-    /// Writes changes to the Redis keyspace in one transaction, between two commits of the engine.
+    /// Writes changes to the Redis keyspace in one transaction, between two commits of the engine. No row may change twice.
     ///
     /// # Errors
     /// Nothing was stored. `Busy` is returned without waiting if another program holds the lock.
@@ -350,7 +351,7 @@ pub trait Storage: Send {
     /// Returns the size on disk, including the WAL.
     fn file_bytes(&self) -> u64;
 
-    /// Checkpoints the WAL and closes the file. Dropping the store does the same but ignores errors. Committed data is safe either way.
+    /// Folds the journal, checkpoints the WAL and closes the file. Committed data is also safe if the store is only dropped.
     ///
     /// # Errors
     /// The file cannot be written.

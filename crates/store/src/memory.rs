@@ -3,6 +3,7 @@
 use crate::chunks::{ChunkStore, blob_of};
 use crate::connect::STATEMENT_CACHE_SIZE;
 use crate::error::StoreError;
+use crate::journal::Pending;
 use crate::records::{self, HistoryChange};
 use crate::sqlite::{PAYLOAD, RESULT};
 use crate::writer::{Scratch, Writer, row_id};
@@ -143,15 +144,15 @@ impl Storage for MemoryStore {
     }
 
     fn load_keyspace(&self) -> Result<Vec<Change>, StoreError> {
-        keyspace::read(&self.conn).map_err(failed(READ))
+        keyspace::read(&self.conn, &Pending::default()).map_err(failed(READ))
     }
 
     fn queue_markers(&self) -> Result<Vec<Change>, StoreError> {
-        keyspace::read_queue_markers(&self.conn).map_err(failed(READ))
+        keyspace::read_queue_markers(&self.conn, &Pending::default()).map_err(failed(READ))
     }
 
     fn has_keyspace(&self) -> Result<bool, StoreError> {
-        keyspace::has_keys(&self.conn).map_err(failed(READ))
+        keyspace::has_keys(&self.conn, &Pending::default()).map_err(failed(READ))
     }
 
     fn commit_keyspace(&mut self, changes: &[Change]) -> Result<(), StoreError> {

@@ -32,6 +32,7 @@ impl SqliteStore {
         let displaced = |what| StoreError::FileMoved { operation: "write to", file: self.file.clone(), what };
         match status {
             FileStatus::InPlace => {
+                self.maintain_journal();
                 self.reclaim_space();
                 Ok(())
             }

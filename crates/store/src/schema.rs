@@ -19,7 +19,7 @@ pub const NEWEST: u32 = MIGRATIONS.len() as u32;
 /// Step n migrates format n - 1 to format n.
 const MIGRATIONS: &[&str] = &[
     FORMAT_1, FORMAT_2, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11,
-    FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, FORMAT_16, FORMAT_17, FORMAT_18, FORMAT_19, FORMAT_20,
+    FORMAT_12, FORMAT_13, FORMAT_14, FORMAT_15, FORMAT_16, FORMAT_17, FORMAT_18, FORMAT_19, FORMAT_20, FORMAT_21,
 ];
 
 const FORMAT_1: &str = "
@@ -396,6 +396,16 @@ ALTER TABLE last_adds ADD COLUMN payload BLOB; -- a large payload, which entry t
 CREATE TABLE add_log_state (
     id INTEGER PRIMARY KEY,                 -- always 1
     state TEXT NOT NULL                     -- the reserved sequence numbers and the log's gaps, as JSON
+);
+";
+
+/// Small commits of Redis clients go to a journal first. See [`crate::journal`].
+const FORMAT_21: &str = "
+CREATE TABLE redis_journal (                -- commits that are not in redis_keys and redis_elements yet
+    number INTEGER PRIMARY KEY,             -- from 0
+    round INTEGER NOT NULL,                 -- only the rows of the highest round are in use
+    length INTEGER NOT NULL,                -- the bytes of changes before its padding
+    changes BLOB NOT NULL
 );
 ";
 

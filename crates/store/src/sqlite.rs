@@ -5,20 +5,21 @@
 
 use crate::checkpoint::{Checkpoints, log_error};
 use crate::chunks::{ChunkStore, blob_of};
-use crate::connect::{connect_and_watch, create, create_folder, real_path};
-use crate::error::{StoreError, program};
+use crate::connect::{connect_and_watch, create_folder, prepare, real_path};
+use crate::error::StoreError;
 use crate::file_watch::FileWatch;
-use crate::identify::{FileKind, identify};
+use crate::identify::identify;
+use crate::journal::Journal;
 use crate::lock_file::{FileLock, with_suffix};
 use crate::records::{self, HistoryChange};
 use crate::set_aside::set_aside;
 use crate::space::{self, STEP_INTERVAL, VacuumStep};
 use crate::volume::{self, Access};
-use crate::wal_check::{WalStatus, check_integrity, set_wal_aside, wal_status, without_waiting};
+use crate::wal_check::without_waiting;
 use crate::writer::{Scratch, Writer, row_id};
 use crate::{
     AddLogChange, BlobKind, CHUNK_BYTES, LoadOutcome, RowSource, Storage, StoredAdd, backup, import_log, keyspace,
-    last_adds, load, permissions,
+    last_adds, load,
 };
 use onceover_engine::model::history::Series;
 use onceover_engine::model::ids::Generation;
@@ -60,6 +61,9 @@ pub struct SqliteStore {
     wal: File,
     scratch: Scratch,
     chunks: ChunkStore,
+    journal: Journal,
+    /// Replaces the clock of the journal in a simulation.
+    simulated_time: Option<Instant>,
     /// The state of the add log that the next commit includes.
     add_log_state: Option<String>,
     pub(crate) warnings: Vec<String>,
@@ -87,6 +91,7 @@ impl SqliteStore {
         let (access, lock) = (access(&file), FileLock::take(&file)?);
         let warnings = prepare(&file)?;
         let (conn, checkpoints, watch) = connect_and_watch(&file, access)?;
+        let journal = Journal::read(&conn).map_err(|cause| StoreError::from_sqlite("open", &file, cause))?;
         let (wal, scratch, chunks) = (open_wal(&file)?, Scratch::default(), ChunkStore::default());
         let (warnings_before, last_vacuum_at) = (Vec::new(), None);
         let mut store = SqliteStore {
@@ -99,11 +104,14 @@ impl SqliteStore {
             wal,
             scratch,
             chunks,
+            journal,
+            simulated_time: None,
             add_log_state: None,
             warnings: warnings_before,
             lock,
         };
         warnings.iter().for_each(|warning| store.warn(warning));
+        store.maintain_journal();
         Ok(store)
     }
 
@@ -117,6 +125,27 @@ impl SqliteStore {
         let (conn, checkpoints, watch) = connect_and_watch(&self.file, self.access)?;
         (self.checkpoints, self.conn, self.watch, self.wal) = (checkpoints, conn, watch, open_wal(&self.file)?);
         Ok(())
+    }
+
+    /// Stops the journal's clock at this time.
+    #[cfg(any(test, feature = "sim"))]
+    pub fn set_time(&mut self, now: Instant) {
+        self.simulated_time = Some(now);
+    }
+
+    fn now(&self) -> Instant {
+        self.simulated_time.unwrap_or_else(Instant::now)
+    }
+
+    /// Folds the journal if that is due. If the file is not writable, the next commit reports it.
+    pub(crate) fn maintain_journal(&mut self) {
+        let Some(fold_at) = self.journal.fold_at else { return };
+        let now = self.now();
+        if fold_at <= now
+            && let Err(error) = without_waiting(&self.conn, || self.journal.maintain(&self.conn, now))
+        {
+            tracing::debug!(%error, "cannot fold the journal into the tables");
+        }
     }
 
     /// Runs a vacuum step if one is due. Checks for free space once a second.
@@ -236,7 +265,11 @@ impl Storage for SqliteStore {
     }
 
     fn next_maintenance_in(&self) -> Option<Duration> {
-        self.last_vacuum_at.map(|_| STEP_INTERVAL)
+        if self.last_vacuum_at.is_some() {
+            return Some(STEP_INTERVAL);
+        }
+        // A fold stays overdue while the file is not at its path.
+        self.journal.fold_at.map(|at| (at - self.now()).max(STEP_INTERVAL))
     }
 
     fn file(&self) -> Option<&Path> {
@@ -302,9 +335,13 @@ impl Storage for SqliteStore {
 
     fn erase_deleted(&mut self) -> Result<(), StoreError> {
         self.ensure_file()?;
-        let SqliteStore { conn, checkpoints, chunks, file, .. } = self;
+        let SqliteStore { conn, checkpoints, chunks, journal, file, .. } = self;
         let failed = |cause| StoreError::from_sqlite("rewrite", file, cause);
-        let rewritten = without_waiting(conn, || chunks.sweep_all(conn).and_then(|()| space::rewrite(conn)));
+        let rewritten = without_waiting(conn, || {
+            journal.clear(conn)?;
+            chunks.sweep_all(conn)?;
+            space::rewrite(conn)
+        });
         // This also frees the disk space that a failed rewrite has taken.
         let is_erased = checkpoints.erase_wal(conn);
         if rewritten.and(is_erased).map_err(failed)? {
@@ -352,25 +389,26 @@ impl Storage for SqliteStore {
     }
 
     fn load_keyspace(&self) -> Result<Vec<Change>, StoreError> {
-        keyspace::read(&self.conn).map_err(self.read_error())
+        keyspace::read(&self.conn, &self.journal.pending).map_err(self.read_error())
     }
 
     fn load_keys(&self, is_wanted: &dyn Fn(u8, &[u8]) -> bool) -> Result<Vec<Change>, StoreError> {
-        keyspace::read_wanted(&self.conn, is_wanted).map_err(self.read_error())
+        keyspace::read_wanted(&self.conn, &self.journal.pending, is_wanted).map_err(self.read_error())
     }
 
     fn queue_markers(&self) -> Result<Vec<Change>, StoreError> {
-        keyspace::read_queue_markers(&self.conn).map_err(self.read_error())
+        keyspace::read_queue_markers(&self.conn, &self.journal.pending).map_err(self.read_error())
     }
 
     fn has_keyspace(&self) -> Result<bool, StoreError> {
-        keyspace::has_keys(&self.conn).map_err(self.read_error())
+        keyspace::has_keys(&self.conn, &self.journal.pending).map_err(self.read_error())
     }
 
     fn commit_keyspace(&mut self, changes: &[Change]) -> Result<(), StoreError> {
         self.begin()?;
+        let now = self.now();
         if let Err(cause) =
-            keyspace::write(&self.conn, changes).and_then(|()| commit(&self.conn, &mut self.add_log_state))
+            self.journal.commit(&self.conn, now, changes, || commit(&self.conn, &mut self.add_log_state))
         {
             let error = StoreError::from_sqlite("write to", &self.file, cause);
             self.rollback()?;
@@ -387,12 +425,13 @@ impl Storage for SqliteStore {
 
     fn close(mut self: Box<Self>) -> Result<(), StoreError> {
         self.save_before_close()?;
+        let folded = self.journal.clear(&self.conn);
         let SqliteStore { checkpoints, conn, watch: _watch, file, lock: _lock, .. } = *self;
         let failed = |cause| StoreError::from_sqlite("close", &file, cause);
         drop(checkpoints);
         // SQLite checkpoints the log when the last connection closes, but keeps quiet when that fails.
         conn.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |_| Ok(())).map_err(failed)?;
-        conn.close().map_err(|(_, cause)| failed(cause))
+        conn.close().map_err(|(_, cause)| cause).and(folded).map_err(failed)
     }
 }
 
@@ -420,45 +459,6 @@ fn commit(conn: &Connection, add_log_state: &mut Option<String>) -> rusqlite::Re
     run(conn, "COMMIT")?;
     *add_log_state = None;
     Ok(())
-}
-
-/// Creates the database if it is missing, and handles external changes since the last run. Runs before the first connection. Returns
-/// warnings for the user.
-fn prepare(file: &Path) -> Result<Vec<String>, StoreError> {
-    let mut warnings = Vec::new();
-    // Check again, because another broker may have changed the file before the lock was acquired.
-    if identify(file)? == FileKind::Empty {
-        if let Some(kept) = set_wal_aside(file)? {
-            let kept = kept.display();
-            warnings.push(format!(
-                "The database was missing, so a new one was created. The write-ahead log of the old database was \
-                     moved to {kept}."
-            ));
-        }
-        create(file)?;
-    }
-    warnings.extend(permissions::restrict(file));
-    match wal_status(file) {
-        WalStatus::Matches => {}
-        WalStatus::Foreign => {
-            let kept = set_wal_aside(file)?.unwrap_or_default();
-            warnings.push(format!(
-                "The database file was replaced, but the write-ahead log of the previous database was left behind. \
-                 That log, which contains the previous database's last changes, was moved to {}. The new database was \
-                 not changed.",
-                kept.display()
-            ));
-        }
-        WalStatus::Missing => {
-            check_integrity(file)?;
-            warnings.push(format!(
-                "The database was copied without its -wal file while a broker was running, so the most recent jobs \
-                 may be missing. Use `{} backup FILE` to make complete copies.",
-                program()
-            ));
-        }
-    }
-    Ok(warnings)
 }
 
 #[cfg(test)]

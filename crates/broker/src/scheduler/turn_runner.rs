@@ -53,6 +53,8 @@ pub struct TurnRunner {
     messages: Vec<Message>,
     /// When the core's thread will wake up by itself.
     wakes_at: Timestamp,
+    /// Whether that thread will wake up sooner to check the storage.
+    wakes_for_storage: bool,
     /// The end of the pause after a failed commit.
     paused_until: Option<Instant>,
     end: Option<ThreadEnd>,
@@ -74,6 +76,7 @@ impl TurnRunner {
             waiting: FairQueue::default(),
             messages: Vec::new(),
             wakes_at: Timestamp::default(),
+            wakes_for_storage: false,
             paused_until: None,
             end: None,
             instant: Instant::now,
@@ -126,13 +129,16 @@ impl TurnRunner {
         let long_in = self.has_chunked().then(|| self.waiting.long_in(at));
         let next_in = self.waiting.next_in(at);
         let storage_in = self.core.as_ref().and_then(Core::next_storage_check_in);
+        self.wakes_for_storage = storage_in.is_some();
         [next_in, long_in, storage_in].into_iter().flatten().fold(until_due, Duration::min)
     }
 
     /// Returns whether the next deadline is earlier than the planned wake-up of the core's thread.
     #[must_use]
     pub fn has_earlier_deadline(&self) -> bool {
-        self.core.as_ref().and_then(Core::next_deadline).is_some_and(|due| due < self.wakes_at)
+        let Some(core) = &self.core else { return false };
+        core.next_deadline().is_some_and(|due| due < self.wakes_at)
+            || (!self.wakes_for_storage && core.next_storage_check_in().is_some())
     }
 
     /// Returns the broker's time, which includes the time that an ephemeral broker has skipped.
