@@ -52,7 +52,7 @@ OURS = {
 }
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {
-    "rusqlite": {"onceover-activity", "onceover-store", "onceover-migrate"},
+    "rusqlite": {"onceover-activity", "onceover-sim", "onceover-store", "onceover-migrate"},
     "tokio": {"onceover-inspect", "onceover-redis-server", "onceover-migrate", "onceover-backend", "onceover-broker", "onceover-http", "onceover-backend-bullmq", "onceover-backend-bunqueue", "onceover-connect", "onceover-maintenance", "onceover-cli", "onceover-headless", "onceover-test-features", "onceover"},
     "redis": {"onceover-backend-bullmq"},
     "mlua": {"onceover-lua"},

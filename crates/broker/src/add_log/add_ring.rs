@@ -9,9 +9,14 @@ use crate::add_log::ticks::TickIndex;
 use crate::add_log::unsaved::{Saved, Unsaved};
 use crate::add_log::{AddEntry, Category, LoggedAdd};
 use onceover_backend::trace::{JobEvent, JobEventKind};
+use onceover_engine::api::effects::SpareRecords;
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use std::collections::{BTreeSet, VecDeque};
+use std::hint::black_box;
 use std::sync::Arc;
+
+/// How many entries [`Ring::prefetch_oldest`] reads at a time.
+const PREFETCHED_ENTRIES: usize = 32;
 
 #[derive(Debug, Default)]
 pub(crate) struct Ring {
@@ -20,6 +25,8 @@ pub(crate) struct Ring {
     by_category: [VecDeque<u64>; Category::ALL.len()],
     groups: GroupIndex,
     bytes: usize,
+    /// How many of the oldest entries have been prefetched.
+    prefetched: usize,
     /// The highest number of an evicted entry, or 0.
     pub(crate) last_evicted: u64,
     /// The entries whose job has been removed.
@@ -223,7 +230,11 @@ impl Ring {
 
     /// Evicts the oldest entry. Returns false if the ring is empty.
     #[inline]
-    pub(crate) fn pop(&mut self) -> bool {
+    pub(crate) fn pop(&mut self, spares: &mut SpareRecords) -> bool {
+        if self.prefetched == 0 {
+            self.prefetch_oldest();
+        }
+        self.prefetched -= 1;
         let Some(oldest) = self.entries.pop_front() else { return false };
         self.bytes -= oldest.weight as usize;
         self.last_evicted = oldest.seq;
@@ -241,7 +252,23 @@ impl Ring {
             numbers.pop_front_if(|seq| *seq == oldest.seq);
         }
         self.groups.evict_before(self.oldest_seq().unwrap_or(u64::MAX));
+        if let LoggedAdd::Decided(record) = oldest.add {
+            spares.push(record);
+        }
         true
+    }
+
+    /// Reads the memory that the next evictions will free, which has long left the processor's cache. In this loop the cache misses
+    /// overlap, whereas each eviction would wait for its own in turn.
+    fn prefetch_oldest(&mut self) {
+        self.prefetched = PREFETCHED_ENTRIES;
+        for record in self.entries.iter().take(PREFETCHED_ENTRIES).filter_map(AddEntry::decided) {
+            let decision = &record.decision;
+            black_box((record.at, record.key_before.is_some(), record.key_after.is_some()));
+            black_box((decision.code, decision.job.is_some(), decision.owner.is_some(), decision.rejection.is_some()));
+            black_box(record.add.dedup_key.as_ref().map(Arc::strong_count));
+            black_box(record.add.data.as_ref().map(|data| (Arc::strong_count(data), data.last().copied())));
+        }
     }
 
     /// Adds `by` to all sequence numbers, to continue after the log of the previous database.

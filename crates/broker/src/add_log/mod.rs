@@ -40,6 +40,7 @@ use crate::common::limits::{ADD_LOG_BYTES_MAX, ADD_LOG_ENTRIES_MAX, ADD_LOG_PAYL
 use crate::common::rate::Rate;
 use onceover_backend::Content;
 use onceover_backend::record::{Flush, LogGap};
+use onceover_engine::api::effects::SpareRecords;
 use onceover_engine::model::job_spec::Payload;
 use onceover_engine::model::key::DecisionCode;
 use onceover_engine::time::Timestamp;
@@ -69,6 +70,7 @@ pub struct AddLog {
     /// Indexed by `DecisionCode`.
     totals: [u64; DecisionCode::ALL.len()],
     pub(crate) explainer: Option<Explainer>,
+    pub(crate) spare_records: SpareRecords,
     /// Queries update this while they read the log.
     statuses: parking_lot::Mutex<status::StatusIndex>,
 }
@@ -331,7 +333,10 @@ impl AddLog {
     #[inline]
     fn evict(&mut self) {
         while self.len() > ADD_LOG_ENTRIES_MAX || self.plain.bytes() + self.keyed.bytes() > ADD_LOG_BYTES_MAX {
-            let evicted = (self.plain_exceeds_share() && self.plain.pop()) || self.keyed.pop() || self.plain.pop();
+            let is_plain_first = self.plain_exceeds_share();
+            let spares = &mut self.spare_records;
+            let evicted =
+                (is_plain_first && self.plain.pop(spares)) || self.keyed.pop(spares) || self.plain.pop(spares);
             if !evicted {
                 break;
             }

@@ -233,6 +233,17 @@ fn a_subscription_covers_exactly_what_comes_after_it() {
 }
 
 #[test]
+fn the_first_subscriber_gets_the_duplicates_of_its_own_turn() {
+    let mut harness = Harness::new(EngineConfig::default());
+    let add = || CoreRequest::Engine(push("a"));
+    let message = harness.frames(vec![add(), add(), CoreRequest::Subscribe("q".into()), add()]);
+    harness.turn(vec![message]).unwrap();
+    let received = harness.received();
+    assert_eq!(received.len(), 5, "{received:?}");
+    assert!(received[3].starts_with("event Duplicated"), "{received:?}");
+}
+
+#[test]
 fn ui_commands_are_visible_to_the_next_view() {
     let mut harness = Harness::new(EngineConfig::default());
     let (respond_to, mut responded) = oneshot::channel();

@@ -32,6 +32,9 @@ impl<S: Storage> Core<S> {
         // Drop frames that were in flight when a failed commit closed their connection.
         let client = Arc::clone(&self.conns.get(conn)?.client);
         let mut tally = FrameTally::default();
+        turn.requests.reserve(frames.len());
+        turn.adds.reserve(frames.len());
+        outbox.reserve(conn, frames.len());
         let (mut frames, mut staging, mut waiting) = (frames.into_iter(), None, Vec::new());
         // Writes must not overtake earlier ones from the same connection that are waiting for the write lock.
         let is_behind = self.busy.has(conn);
@@ -93,6 +96,7 @@ impl<S: Storage> Core<S> {
             CoreRequest::Ping => outbox.push(conn, Outgoing::Pong { request, now }),
             CoreRequest::AuthOk => outbox.push(conn, Outgoing::Reply { request, reply: Reply::Ok }),
             CoreRequest::Subscribe(queue) => {
+                turn.effects.omits_duplicate_events = false;
                 outbox.push(conn, Outgoing::Reply { request, reply: self.subscribe(conn, Some(queue)) });
             }
             CoreRequest::Unsubscribe => {

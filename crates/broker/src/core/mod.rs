@@ -149,6 +149,8 @@ impl<S: Storage> Core<S> {
         outbox: &mut Outbox,
     ) -> Result<TurnEnd, CoreError> {
         let mut turn = Turn { effects: self.publisher.effects(), ..Turn::default() };
+        turn.effects.omits_duplicate_events = self.subscribers.is_empty();
+        turn.effects.spare_records = std::mem::take(&mut self.add_log.spare_records);
         self.sample(now);
         self.run_timers(now, &mut turn, outbox);
         self.serve_waiting(now, &mut turn, outbox);
@@ -174,13 +176,16 @@ impl<S: Storage> Core<S> {
             None => Ok(()),
         };
         if committed.is_ok() && turn.may_write != Some(false) {
-            let is_fine = has_changes || turn.write_recovered;
+            // Taking the write lock includes the check, but only a write ends a write error.
+            let is_checked = turn.may_write == Some(true) && self.notices.write_error().is_none();
+            let is_fine = has_changes || turn.write_recovered || is_checked;
             turn.end.changed |= self.notices.check_storage(now, &mut self.storage, is_fine);
         }
         turn.end.changed |= committed.is_err();
         if turn.end.changed || turn.end.counted {
             self.revision += 1;
         }
+        self.add_log.spare_records = std::mem::take(&mut turn.effects.spare_records);
         match committed {
             Ok(()) => self.finish(now, &mut turn, outbox),
             Err(error) => self.undo(now, &mut turn, outbox, &error)?,

@@ -11,6 +11,11 @@ pub struct Subscribers {
 }
 
 impl Subscribers {
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.by_conn.is_empty()
+    }
+
     /// Returns the subscribers of `queue`, in order of subscription.
     #[must_use]
     pub fn of(&self, queue: &str) -> &[ConnId] {

@@ -179,6 +179,8 @@ impl Forward<'_> {
                     if permit.is_none() {
                         // Reserve space for the whole read at once. Acquiring permits incrementally could deadlock.
                         *permit = Some(self.session.inbox.reserve(buffered).await);
+                        // The other frames of a read usually have about the same size.
+                        frames.reserve((buffered / (payload.len() + FRAME_HEADER_BYTES) + 1).min(MESSAGE_FRAMES_MAX));
                     }
                     let Some(decoded) = self.requests.decode(payload, SHORT_BATCH_JOBS_MAX) else {
                         break NextStep::LargeFrame(BytesMut::from(payload));

@@ -230,6 +230,13 @@ impl Outbox {
         self.channels.remove(&conn);
     }
 
+    /// Makes room for this many responses at once.
+    pub(crate) fn reserve(&mut self, conn: ConnId, count: usize) {
+        if let Some(queued) = self.channels.get_mut(&conn) {
+            queued.batch.reserve(count);
+        }
+    }
+
     /// Holds `out` for `conn` until [`Outbox::release`]. Does nothing if the connection is gone. If its output in this turn exceeds the
     /// limit, closes the connection immediately.
     pub fn push(&mut self, conn: ConnId, out: Outgoing) {

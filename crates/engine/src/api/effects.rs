@@ -24,12 +24,38 @@ pub enum Output {
     RuleChanged(Arc<str>),
 }
 
+/// Records that the add log has evicted. Overwriting one is much faster than freeing it and allocating another.
+#[derive(Debug, Default)]
+#[expect(clippy::vec_box, reason = "the boxes are what is reused")]
+pub struct SpareRecords(Vec<Box<AddRecord>>);
+
+impl SpareRecords {
+    const LEN_MAX: usize = 256;
+
+    #[inline]
+    pub fn push(&mut self, mut record: Box<AddRecord>) {
+        if self.0.len() < Self::LEN_MAX {
+            // The log no longer counts this memory.
+            record.add.data = None;
+            record.add.dedup_key = None;
+            self.0.push(record);
+        }
+    }
+
+    pub(crate) fn boxed(&mut self, record: AddRecord) -> Box<AddRecord> {
+        let Some(mut spare) = self.0.pop() else { return Box::new(record) };
+        *spare = record;
+        spare
+    }
+}
+
 /// The outputs collected during a turn. They are released only after the turn commits.
 #[derive(Debug, Default)]
 pub struct Effects {
     pub outputs: Vec<Output>,
     /// Every add that received a decision, in order. The records are large, so they are boxed once here and then passed on to the add log.
     pub adds: Vec<Box<AddRecord>>,
+    pub spare_records: SpareRecords,
     /// Every job that completed or failed permanently, with its queue.
     pub finished: Vec<(Arc<str>, JobOutcome)>,
     /// What has happened to jobs after their adds, in order.
@@ -44,6 +70,8 @@ pub struct Effects {
     pub dropped_queues: Vec<(Arc<str>, Totals)>,
     /// Whether a dashboard is subscribed. If not, no notices are created.
     pub notices_enabled: bool,
+    /// Whether duplicates need no events, because no client is subscribed. Webhooks never receive those events.
+    pub omits_duplicate_events: bool,
     /// Number of jobs changed by bulk commands. The caller ends its turn when this number gets large.
     pub bulk_jobs_changed: usize,
 }

@@ -108,7 +108,7 @@ impl Engine {
         let Source { origin, bulk, replay_of } = source;
         let add = self.with_shared_spec(Some(queue), add);
         let record = AddRecord { at: now, origin, add, bulk, replay_of, decision, key_before, key_after };
-        effects.adds.push(Box::new(record));
+        effects.adds.push(effects.spare_records.boxed(record));
         outcome
     }
 
@@ -343,6 +343,9 @@ impl Engine {
         strategy: &'static str,
         effects: &mut Effects,
     ) -> Added {
+        if effects.omits_duplicate_events && !effects.notices_enabled {
+            return Added { id, duplicate: Some(strategy), replaced: None };
+        }
         let found = self.jobs.get(job).or_else(|| self.jobs.by_id(&id));
         let home = found.map(|job| self.queues.get(job.queue).name.clone());
         let key = match strategy {
