@@ -8,6 +8,8 @@ use hashbrown::{HashMap, HashSet};
 
 /// The estimated memory of an element besides its name and value.
 const ELEMENT_OVERHEAD: usize = 80;
+/// One BullMQ script rarely changes more rows.
+const SMALL_COMMIT_ROWS: usize = 16;
 
 /// Returns the estimated memory of an element.
 pub(crate) fn element_bytes(name_len: usize, value_len: usize) -> usize {
@@ -160,14 +162,18 @@ impl Journal {
     /// Returns the last change of each row, in the order of the rows. Leaves out deletions of rows that were never stored.
     pub(crate) fn take(&mut self, next_key: KeyId) -> Vec<Change> {
         let first_new_key = std::mem::replace(&mut self.first_new_key, next_key);
-        let mut changes = std::mem::take(&mut self.changes);
-        (self.bytes, self.key_rows) = (0, HashMap::new());
+        let mut changes = std::mem::replace(&mut self.changes, Vec::with_capacity(SMALL_COMMIT_ROWS));
+        self.bytes = 0;
+        self.key_rows.clear();
+        self.key_rows.shrink_to(SMALL_COMMIT_ROWS);
         let deleted_id = |change: &Change| matches!(change, Change::DeleteKey { .. }).then(|| change.row().0);
         let deleted: HashSet<KeyId> = changes.iter().filter_map(deleted_id).collect();
         changes.retain(|change| matches!(change, Change::DeleteKey { .. }) || !deleted.contains(&change.row().0));
         changes.reverse();
         // Sorting by numbers is cheap, and leaves little to do for the sort that compares whole names.
-        changes.sort_by_cached_key(Change::row_start);
+        if changes.len() > SMALL_COMMIT_ROWS {
+            changes.sort_by_cached_key(Change::row_start);
+        }
         changes.sort_by(|left, right| left.row().cmp(&right.row()));
         changes.dedup_by(|left, right| left.row() == right.row());
         changes.retain(|change| {

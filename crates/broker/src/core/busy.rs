@@ -82,6 +82,13 @@ impl<S: Storage> Core<S> {
         self.engine.has_chunked() && self.busy.since.is_none()
     }
 
+    /// Returns whether a turn without messages would have nothing to do but check the storage.
+    pub(crate) fn is_idle(&self, now: Timestamp) -> bool {
+        let is_due = self.next_deadline().is_some_and(|at| at.is_due(now)) || self.last_minute.is_due(now);
+        let has_work = self.engine.has_changes() || self.engine.has_chunked() || !self.waiting_views.is_empty();
+        !is_due && !has_work && self.busy.since.is_none() && self.notices.write_error().is_none()
+    }
+
     /// Returns the messages that are waiting for the write lock.
     pub fn waiting(&self) -> impl Iterator<Item = &Message> {
         self.busy.waiting.iter().map(|(_, message)| message)

@@ -168,6 +168,10 @@ impl TurnRunner {
         }
         self.paused_until = None;
         core.pace_chunked(long);
+        // Each commit of the Redis server is such a message.
+        if self.messages.is_empty() && matches!(last, Some(Message::Control(_))) && core.is_idle(now) {
+            return self.run_between_turns(now, last?);
+        }
         let result = core.turn(now, &mut self.messages, &mut self.outbox);
         self.waiting.put_back(&mut self.messages);
         let ended = (self.instant)();
