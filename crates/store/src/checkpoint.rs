@@ -7,6 +7,7 @@
 
 use crate::wal_check::{mark_complete, mark_incomplete, restart_wal};
 use rusqlite::Connection;
+use std::fs::File;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::thread::{self, JoinHandle};
@@ -29,6 +30,8 @@ pub(crate) struct Checkpoints {
     wal: Arc<AtomicI32>,
     /// The WAL size in pages at which the next checkpoint starts.
     due_at: i32,
+    /// The database file, which the thread syncs.
+    pub(crate) file: Option<Arc<File>>,
 }
 
 #[derive(Debug)]
@@ -55,7 +58,8 @@ impl Checkpoints {
             counted.store(pages, Ordering::Relaxed);
             Ok(())
         }))?;
-        Ok(Checkpoints { runner: own.map_or(Runner::Commits, Runner::Thread), wal, due_at: CHECKPOINT_AFTER_PAGES })
+        let runner = own.map_or(Runner::Commits, Runner::Thread);
+        Ok(Checkpoints { runner, wal, due_at: CHECKPOINT_AFTER_PAGES, file: None })
     }
 
     /// Checkpoints the WAL that an earlier process left behind.
@@ -98,7 +102,9 @@ impl Checkpoints {
             Runner::Busy(thread) => {
                 let (own, merged) = thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
                 match merged {
-                    Some(merged) if pages - merged > INLINE_PAGES_MAX && pages < WAL_PAGES_MAX => begin(own),
+                    Some(merged) if pages - merged > INLINE_PAGES_MAX && pages < WAL_PAGES_MAX => {
+                        begin(own, self.file.clone())
+                    }
                     Some(_) => {
                         self.checkpoint_inline(conn, pages);
                         Runner::Thread(own)
@@ -112,7 +118,7 @@ impl Checkpoints {
             }
             Runner::Thread(own) if pages >= self.due_at => {
                 log_error(mark_incomplete(conn));
-                begin(own)
+                begin(own, self.file.clone())
             }
             Runner::Commits if pages >= self.due_at => {
                 self.checkpoint_inline(conn, pages);
@@ -154,7 +160,7 @@ impl Drop for Checkpoints {
     }
 }
 
-fn begin(own: Connection) -> Runner {
+fn begin(own: Connection, file: Option<Arc<File>>) -> Runner {
     let work = move || {
         let mut merged = None;
         for _ in 0..ROUNDS_MAX {
@@ -163,6 +169,14 @@ fn begin(own: Connection) -> Runner {
             if so_far == pages {
                 break;
             }
+        }
+        // SQLite syncs the file only if no commit came during the checkpoint, which would leave the wait to the core's thread. Only
+        // Linux reports a write error to every handle, so that SQLite still learns of it.
+        if cfg!(target_os = "linux")
+            && let Some(file) = file
+            && let Err(error) = file.sync_data()
+        {
+            tracing::debug!(%error, "cannot sync the database");
         }
         (own, merged)
     };

@@ -137,6 +137,7 @@ pub(crate) fn connect_and_watch(
     let mut checkpoints = Checkpoints::new(&mut conn, own).map_err(failed)?;
     checkpoints.restart_wal(&conn);
     let watch = FileWatch::new(file).map_err(|cause| StoreError::from_io("open", file, cause))?;
+    checkpoints.file = Some(watch.handle.clone());
     Ok((conn, checkpoints, watch))
 }
 

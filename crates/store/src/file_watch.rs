@@ -9,6 +9,7 @@ use crate::lock_file::with_suffix;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// How often the paths are checked.
@@ -32,7 +33,7 @@ pub(crate) enum FileStatus {
 #[derive(Debug)]
 pub(crate) struct FileWatch {
     /// Must be closed after the connection. Closing it earlier would release SQLite's locks, which are per process.
-    handle: File,
+    pub(crate) handle: Arc<File>,
     wal: Option<File>,
     file: PathBuf,
     wal_files: Vec<(PathBuf, Identity)>,
@@ -48,7 +49,7 @@ type Identity = (u64, u64);
 impl FileWatch {
     /// Records the file identities. A connection must have read the database first, so that its `-wal` and `-shm` files exist.
     pub(crate) fn new(file: &Path) -> io::Result<FileWatch> {
-        let handle = File::open(file)?;
+        let handle = Arc::new(File::open(file)?);
         let mut wal_files = Vec::new();
         for suffix in ["-wal", "-shm"] {
             let path = with_suffix(file, suffix);
@@ -110,6 +111,11 @@ impl FileWatch {
 
 #[cfg(unix)]
 fn is_linked(file: &File) -> bool {
+    // After a query that includes a file's times, Linux updates its inode with the next write.
+    #[cfg(target_os = "linux")]
+    if let Ok(found) = rustix::fs::statx(file, "", rustix::fs::AtFlags::EMPTY_PATH, rustix::fs::StatxFlags::NLINK) {
+        return found.stx_nlink > 0;
+    }
     rustix::fs::fstat(file).map_or(true, |found| found.st_nlink > 0)
 }
 
