@@ -1,4 +1,4 @@
-//! Broker-wide metrics as JSON, for monitoring commands (docs/queues.md, "Monitoring") and for dashboards over HTTP (docs/http.md,
+//! Broker-wide metrics as JSON, for monitoring commands (docs/protocol.md, "Monitoring") and for dashboards over HTTP (docs/http.md,
 //! "Routes"). `wire` encodes them as MessagePack for TCP. The 150 or so fields are only for dashboards and no rule depends on them, so they
 //! are untyped: a type for each response would triple the code.
 //!

@@ -1,4 +1,4 @@
-//! Per-minute counts of each queue's completed and permanently failed jobs, for `Metrics` (docs/queues.md, "Monitoring").
+//! Per-minute counts of each queue's completed and permanently failed jobs, for `Metrics` (docs/protocol.md, "Monitoring").
 //!
 //! The counts are kept in memory since startup. [`crate::observe::last_minute`] updates them once per second, so there is no cost per job.
 //! The current second is added at query time.

@@ -239,7 +239,7 @@ pub struct AutoRetries {
     pub last_at: Timestamp,
 }
 
-/// The failure reasons listed in docs/queues.md, "Dead letters".
+/// The failure reasons listed in docs/protocol.md, "Dead letters".
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, strum::IntoStaticStr, strum::EnumString)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]

@@ -1,4 +1,4 @@
-//! Dead letters: settings, automatic retries, expiration and client commands (docs/queues.md, "Dead letters").
+//! Dead letters: settings, automatic retries, expiration and client commands (docs/protocol.md, "Dead letters").
 //!
 //! A job that fails permanently gets two wall-clock timestamps: its next automatic retry and its expiration. Both are timers, so they are
 //! accurate to the millisecond and need no polling.

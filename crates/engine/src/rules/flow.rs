@@ -1,4 +1,4 @@
-//! Flow commands (docs/queues.md, "Flows").
+//! Flow commands (docs/protocol.md, "Flows").
 //!
 //! A parent waits for its children because it depends on them. Links record only the parent-child relationship. See `dependencies.rs` for
 //! waiting, `flow_push.rs` for creating a flow, `flow_link.rs` for later changes, `flow_failure.rs` for failures, and `flow_results.rs` for

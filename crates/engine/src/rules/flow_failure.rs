@@ -1,4 +1,4 @@
-//! Propagates a child's permanent failure to its parent (docs/queues.md, "Flows").
+//! Propagates a child's permanent failure to its parent (docs/protocol.md, "Flows").
 //!
 //! Failures are queued until the end of the step and then processed one at a time. A failed parent may itself be a child, and recursion up
 //! a deep tree would overflow the stack.

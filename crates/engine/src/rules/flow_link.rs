@@ -1,4 +1,4 @@
-//! Changes to flow links: joining a parent, resolving forward references and detaching (docs/queues.md, "Flows").
+//! Changes to flow links: joining a parent, resolving forward references and detaching (docs/protocol.md, "Flows").
 //!
 //! Payloads are not inspected. The link fields that clients read are added to the payload when it is sent (`RareState::links`).
 

@@ -1,4 +1,4 @@
-//! PUSHF: creates all jobs of a flow atomically (docs/queues.md, "Flows").
+//! PUSHF: creates all jobs of a flow atomically (docs/protocol.md, "Flows").
 
 use crate::api::command::FlowJob;
 use crate::api::effects::{AddRecord, Effects};

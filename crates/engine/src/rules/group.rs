@@ -1,4 +1,4 @@
-//! Commands that query, limit and pause groups (docs/queues.md, "Groups").
+//! Commands that query, limit and pause groups (docs/protocol.md, "Groups").
 
 use crate::api::command::{GroupAction, GroupCommand};
 use crate::api::reply::{GroupReply, Reply};

@@ -1,4 +1,4 @@
-//! Queue rate limits and concurrency limits (docs/queues.md, "Limits").
+//! Queue rate limits and concurrency limits (docs/protocol.md, "Limits").
 //!
 //! The concurrency limit counts every active job in the queue, including jobs that started before it was set. The token bucket is not
 //! persisted. A restart refills it, minus the known job starts in the last `duration`.

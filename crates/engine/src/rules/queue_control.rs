@@ -1,4 +1,4 @@
-//! Queue control: pausing, settings, job selection for bulk commands, and manual key changes (docs/queues.md, "Control").
+//! Queue control: pausing, settings, job selection for bulk commands, and manual key changes (docs/protocol.md, "Control").
 
 use crate::api::command::{StallPatch, TtlChange};
 use crate::api::effects::Effects;

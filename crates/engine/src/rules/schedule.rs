@@ -1,4 +1,4 @@
-//! Schedule runs and schedule commands (docs/queues.md, "Schedules").
+//! Schedule runs and schedule commands (docs/protocol.md, "Schedules").
 //!
 //! A run and its job share one step and one commit, so a crash loses both or neither. Each due time causes at most one run. Several due
 //! times that pass at once, because of a clock jump or downtime, cause a single run.

@@ -1,4 +1,4 @@
-//! Named series of repeating jobs (docs/queues.md, "Repeating jobs").
+//! Named series of repeating jobs (docs/protocol.md, "Repeating jobs").
 //!
 //! Each run holds the series' key, so adding the series again is a duplicate. An add that defines the series differently replaces it.
 

@@ -1,4 +1,4 @@
-//! Worker registration. The data is reported by the workers and is not persisted (docs/queues.md, "Workers").
+//! Worker registration. The data is reported by the workers and is not persisted (docs/protocol.md, "Workers").
 
 use crate::api::rejection::Rejection;
 use crate::api::reply::{Reply, WorkerRecord};

@@ -1,7 +1,7 @@
 //! The state of a queue's groups: their queued and active counts, and whatever blocks them.
 //!
 //! A group exists only while its state differs from the default. Whether it can be served depends on the limits in a worker's pull
-//! (docs/queues.md, "Groups"): a limit stored for the group overrides the worker's limit, but applies only if the worker has one. Pauses
+//! (docs/protocol.md, "Groups"): a limit stored for the group overrides the worker's limit, but applies only if the worker has one. Pauses
 //! and holds always apply.
 
 use crate::model::settings::{GroupLimits, GroupSettings, Rate};

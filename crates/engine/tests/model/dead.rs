@@ -1,4 +1,4 @@
-//! Dead letters in the naive model: settings, automatic retries and expiration (docs/queues.md, "Dead letters").
+//! Dead letters in the naive model: settings, automatic retries and expiration (docs/protocol.md, "Dead letters").
 
 use crate::coverage::cover;
 use crate::naive::{Generation, Job, Model, Response, State};

@@ -1,4 +1,4 @@
-//! Flows in the naive model: parent-child links and the effects of a child finishing (docs/queues.md, "Flows").
+//! Flows in the naive model: parent-child links and the effects of a child finishing (docs/protocol.md, "Flows").
 //!
 //! A parent's `unresolved` lists what it is waiting for. Its `outcomes` lists the outcomes of children that it no longer waits for.
 

@@ -1,4 +1,4 @@
-//! Groups in the naive model: round-robin order, limits, pauses and sizes (docs/queues.md, "Groups").
+//! Groups in the naive model: round-robin order, limits, pauses and sizes (docs/protocol.md, "Groups").
 //!
 //! A group is in the round-robin order while it has a ready job. Whenever one of its jobs leaves the ready set, for any reason, the group
 //! moves to the end. The order after a restart is unspecified and follows the engine's load order.

@@ -1,6 +1,6 @@
 //! The job lifecycle in the naive model: pulling, finishing, removing and retrying jobs, timers, and restarts.
 //!
-//! States and messages follow docs/protocol.md and docs/queues.md. Keys follow docs/dedup.md, "Key lifecycle".
+//! States and messages follow docs/protocol.md. Keys follow docs/dedup.md, "Key lifecycle".
 
 use crate::coverage::cover;
 use crate::groups::PullOptions;

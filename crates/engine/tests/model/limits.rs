@@ -1,4 +1,4 @@
-//! Rate and concurrency limits in the naive model (docs/queues.md, "Limits"). The model tracks a token level that rises over time, whereas
+//! Rate and concurrency limits in the naive model (docs/protocol.md, "Limits"). The model tracks a token level that rises over time, whereas
 //! the engine stores the time at which the bucket is full.
 
 use crate::adding::option;

@@ -1,4 +1,4 @@
-//! Schedules in the naive model: run times, run counts, and runs skipped after a restart (docs/queues.md, "Schedules").
+//! Schedules in the naive model: run times, run counts, and runs skipped after a restart (docs/protocol.md, "Schedules").
 
 use crate::coverage::cover;
 use crate::naive::{Generation, Model, Rejection, Response, Spec, State};

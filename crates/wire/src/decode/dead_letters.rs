@@ -1,4 +1,4 @@
-//! Decodes commands that list, retry, remove and configure dead letters (docs/queues.md, "Dead letters").
+//! Decodes commands that list, retry, remove and configure dead letters (docs/protocol.md, "Dead letters").
 
 use super::fields::Fields;
 use super::{DecodeContext, Result, engine, names};

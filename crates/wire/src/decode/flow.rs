@@ -1,4 +1,4 @@
-//! Decodes `PUSHF` and the commands that read or change flow links (docs/queues.md, "Flows").
+//! Decodes `PUSHF` and the commands that read or change flow links (docs/protocol.md, "Flows").
 //!
 //! This module validates each job of a `PUSHF`, and checks that its payload and its options name the same links. The engine checks that the
 //! links form a tree.

@@ -1,4 +1,4 @@
-//! Decodes the group commands and the group options of a pull (docs/queues.md, "Groups").
+//! Decodes the group commands and the group options of a pull (docs/protocol.md, "Groups").
 
 use super::fields::{Fields, utf8};
 use super::{DecodeContext, Result, engine, names};

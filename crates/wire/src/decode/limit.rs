@@ -1,4 +1,4 @@
-//! Decodes a queue's rate and concurrency limits (docs/queues.md, "Limits").
+//! Decodes a queue's rate and concurrency limits (docs/protocol.md, "Limits").
 //!
 //! A limit of 0 stops the queue, as in bunqueue 2.9.5. Clients ignore the responses to these commands, so an error would let jobs run that
 //! the user meant to stop. For the same reason, negative limits become 0 and fractions behave as in 2.9.5: a rate is rounded down, because

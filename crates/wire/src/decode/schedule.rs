@@ -1,4 +1,4 @@
-//! Decodes `Cron`, `CronGet`, `CronList` and `CronDelete` (docs/queues.md, "Schedules").
+//! Decodes `Cron`, `CronGet`, `CronList` and `CronDelete` (docs/protocol.md, "Schedules").
 //!
 //! Everything is validated here except the time zone name, which the engine checks. Where bunqueue 2.9.5 accepts any value (the queue,
 //! `jobOptions`, an unknown time zone with an interval), the rules for an add apply.

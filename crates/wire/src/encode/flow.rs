@@ -1,4 +1,4 @@
-//! Encodes the responses to flow commands (docs/queues.md, "Flows").
+//! Encodes the responses to flow commands (docs/protocol.md, "Flows").
 
 use super::EncodeCtx;
 use super::job::{self, Extras};

@@ -1,4 +1,4 @@
-//! Encodes the responses to group commands (docs/queues.md, "Groups").
+//! Encodes the responses to group commands (docs/protocol.md, "Groups").
 
 use super::limit;
 use crate::msgpack::write::{self, MapWriter};

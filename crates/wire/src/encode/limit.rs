@@ -1,4 +1,4 @@
-//! Encodes the response to `GetQueueLimits` (docs/queues.md, "Limits").
+//! Encodes the response to `GetQueueLimits` (docs/protocol.md, "Limits").
 
 use super::job::millis;
 use crate::msgpack::write::{self, MapWriter};

@@ -1,4 +1,4 @@
-//! Tests dead letters: configuration, automatic retries, age and count limits, queries and manual actions (docs/queues.md, "Dead letters").
+//! Tests dead letters: configuration, automatic retries, age and count limits, queries and manual actions (docs/protocol.md, "Dead letters").
 
 use crate::test_broker::{START, TestBroker, merged, text};
 use serde_json::{Value as Json, json};

@@ -1,4 +1,4 @@
-//! Tests changes to flow links: joining, detaching, removing, parking and retrying (docs/queues.md, "Flows").
+//! Tests changes to flow links: joining, detaching, removing, parking and retrying (docs/protocol.md, "Flows").
 
 use crate::flows::{complete, fail, failures, take, tree, values};
 use crate::test_broker::{TestBroker, merged};

@@ -1,4 +1,4 @@
-//! Tests that each invalid `PUSHF` returns its error message and creates no job (docs/queues.md, "Flows").
+//! Tests that each invalid `PUSHF` returns its error message and creates no job (docs/protocol.md, "Flows").
 
 use crate::flows::{complete, fail, node, push, tree};
 use crate::test_broker::{TestBroker, merged};

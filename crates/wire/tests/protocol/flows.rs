@@ -1,4 +1,4 @@
-//! Tests flows (docs/queues.md, "Flows"): creating them atomically, leaf first or by joining, the effect of children and their failures on
+//! Tests flows (docs/protocol.md, "Flows"): creating them atomically, leaf first or by joining, the effect of children and their failures on
 //! parents, and link changes.
 
 use crate::test_broker::{TestBroker, merged, text};

@@ -1,4 +1,4 @@
-//! Tests the group commands and the group options of a pull (docs/queues.md, "Groups").
+//! Tests the group commands and the group options of a pull (docs/protocol.md, "Groups").
 
 use crate::test_broker::{TestBroker, merged};
 use serde_json::{Value as Json, json};

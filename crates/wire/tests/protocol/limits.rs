@@ -1,4 +1,4 @@
-//! Tests a queue's rate and concurrency limits (docs/queues.md, "Limits").
+//! Tests a queue's rate and concurrency limits (docs/protocol.md, "Limits").
 
 use crate::test_broker::{TestBroker, merged};
 use serde_json::{Value as Json, json};

@@ -1,4 +1,4 @@
-//! Tests queue-wide commands, and the registries of queues and workers (docs/queues.md, "Control").
+//! Tests queue-wide commands, and the registries of queues and workers (docs/protocol.md, "Control").
 
 use crate::test_broker::{START, TestBroker, merged, text};
 use serde_json::{Value as Json, json};

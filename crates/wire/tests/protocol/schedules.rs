@@ -1,4 +1,4 @@
-//! Tests schedules in virtual time: saving, firing, limits, overlap, restarts and the `repeat` option (docs/queues.md, "Schedules").
+//! Tests schedules in virtual time: saving, firing, limits, overlap, restarts and the `repeat` option (docs/protocol.md, "Schedules").
 
 use crate::test_broker::{START, TestBroker, merged, text};
 use serde_json::{Value as Json, json};

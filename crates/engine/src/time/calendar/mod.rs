@@ -1,4 +1,4 @@
-//! Cron patterns and their occurrences in a time zone (docs/queues.md, "Schedules").
+//! Cron patterns and their occurrences in a time zone (docs/protocol.md, "Schedules").
 //!
 //! The grammar is bunqueue's and is parsed in `calendar/fields.rs`. A library searches the calendar. This module resolves local times
 //! around clock changes, in the same way as bunqueue:
