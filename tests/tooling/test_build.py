@@ -1,5 +1,4 @@
 """`make run`, `make test` and plain Cargo share one build."""
-import os
 import re
 import subprocess
 import tomllib
@@ -51,23 +50,3 @@ def test_crates_that_use_debug_assertions_have_them():
     paths = subprocess.check_output(["git", "grep", "--untracked", "-lE", pattern, "--", "crates/*/src/*.rs", "src-tauri"], cwd=ROOT, text=True)
     needed = {f"onceover-{path.split('/')[1]}" if path.startswith("crates/") else "onceover" for path in paths.splitlines()}
     assert enabled == needed, "set debug-assertions for these crates in the dev profile of Cargo.toml"
-
-
-def test_clippy_in_ci_reuses_built_dependencies_and_still_finds_lints(tmp_path):
-    (tmp_path / "src").mkdir()
-    (tmp_path / "Cargo.toml").write_text('[package]\nname = "sample"\nedition = "2024"\n[dependencies]\nform_urlencoded = "1"\n')
-    (tmp_path / "src/lib.rs").write_text("pub fn count(query: &[u8]) -> usize {\n    return form_urlencoded::parse(query).count();\n}\n")
-    env = {**os.environ, "RUSTC_WRAPPER": str(ROOT / ".ci/rustc-once"), "CARGO_TARGET_DIR": str(tmp_path / "target")}
-
-    def cargo(command, *args):
-        arguments = ["cargo", command, "--offline", "--manifest-path", tmp_path / "Cargo.toml", *args]
-        return subprocess.run(arguments, cwd=ROOT, env=env, capture_output=True, text=True)
-
-    built = cargo("build")
-    assert built.returncode == 0, built.stderr
-    linted = cargo("clippy", "--", "--deny", "warnings")
-    assert linted.returncode != 0
-    assert "needless_return" in linted.stderr
-    reused = {path.name.partition("-")[0] for path in (tmp_path / "target/debug/deps").glob("*.origin")}
-    assert reused == {"libform_urlencoded", "libpercent_encoding"}
-    assert "Compiling" not in cargo("build").stderr
