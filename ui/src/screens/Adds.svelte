@@ -82,7 +82,7 @@
       wraps: true,
       grow: 1,
     },
-    { id: 'status', label: 'Status', width: 96, drop: 2 },
+    { id: 'status', label: 'Status', width: 108, drop: 2 },
     { id: 'decision', label: 'Decision type', width: 130, drop: 2, off: true },
     { id: 'job', label: 'Job', width: 84, drop: 3, off: true },
     { id: 'data', label: 'Payload', width: 130, grow: 1, drop: 5 },
