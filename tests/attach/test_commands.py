@@ -5,6 +5,7 @@ import pytest
 from attach.bullmq_queues import HOUR, KEY, OWNERS, VERSIONS, Bench, failed
 from attach.servers import onceoverd, rows
 from kit.assertions import contains, same
+from kit.clock import NOT_DUE
 
 ADDS = [
     ("", {}),
@@ -82,7 +83,7 @@ def test_clean(bench):
     """clean leaves what BullMQ's `clean` leaves, and keeps the job that a schedule needs"""
     bench.do("log", id=completed(bench, deduplication={"id": KEY, "ttl": HOUR}), line="shipped")
     failed(bench)
-    bench.do("schedule", id="nightly", repeat={"pattern": "0 3 1 1 *"})
+    bench.do("schedule", id="nightly", repeat={"pattern": NOT_DUE})
     bench.do("many", count=2, options=[{}, {"delay": HOUR}, {"priority": 1}])
     for state, limit in (("completed", 0), ("failed", 0), ("delayed", 0), ("prioritized", 0), ("waiting", 0), ("prioritized", 1)):
         flags = ["--state", state, *(["--limit", str(limit)] if limit else [])]
@@ -141,7 +142,7 @@ def test_damaged_jobs(bench):
 @pytest.mark.parametrize("version", ["bullmq6"])
 def test_promote_all(bench):
     """promote --all leaves out the next run of a schedule"""
-    next_run, job = bench.do("schedule", id="nightly", repeat={"pattern": "0 3 1 1 *"}), bench.send(delay=HOUR)
+    next_run, job = bench.do("schedule", id="nightly", repeat={"pattern": NOT_DUE}), bench.send(delay=HOUR)
     same([row["id"] for row in rows("promote", bench.redis.url, "--queue", bench.queue, "--all", "--yes")], [job])
     same(bench.do("state", id=next_run), "delayed")
 

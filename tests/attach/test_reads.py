@@ -8,6 +8,7 @@ import pytest
 from attach.idle import Ui, idle_cost, make_queues
 from attach.servers import HERE, onceoverd, rows
 from kit.assertions import PATIENCE_S, contains, same
+from kit.clock import NOT_DUE
 
 # Enough polls to include every periodic check at least once.
 IDLE_POLLS = 10
@@ -178,7 +179,7 @@ def test_older_versions(redis, broker):
 
 def test_stopped_schedule_and_stalls(redis, bullmq, broker):
     """a schedule whose next job is lost is shown as stopped, and a job shows its stalls"""
-    jobs = [bullmq.ask("schedule", "bullmq5", "bull", "nightly", id=name, repeat={"pattern": "0 3 * * *"}) for name in ("lost", "working")]
+    jobs = [bullmq.ask("schedule", "bullmq5", "bull", "nightly", id=name, repeat={"pattern": NOT_DUE}) for name in ("lost", "working")]
     redis("DEL", f"bull:nightly:{jobs[0]}")
     redis("HSET", f"bull:nightly:{jobs[1]}", "stc", 2)
     ui = open_ui(broker, redis)

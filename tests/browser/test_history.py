@@ -212,11 +212,12 @@ def test_life(clock, browser):
     with World(clock, browser) as world:
         id_ = world.add(delay=60_000, maxAttempts=3, backoff={"type": "fixed", "delay": 600_000})
         world.jump(100)
-        world.work(error="no route", seconds=20, owner="first")
+        # Real time passes during a run too, and hours are shown without seconds.
+        world.work(error="no route", seconds=3601, owner="first")
         world.jump(900)
-        world.work(seconds=30, owner="second")
+        world.work(seconds=7201, owner="second")
         world.restart(world.broker.stop)
-        pieces = ["Delayed", "Waited for a worker", "Failed: no route Run 1, 20s, worker first", "Backoff before attempt 2", "Waited for a worker", "Completed Run 2, 30s, worker second"]
+        pieces = ["Delayed", "Waited for a worker", "Failed: no route Run 1, 1h, worker first", "Backoff before attempt 2", "Waited for a worker", "Completed Run 2, 2h, worker second"]
         expect(world.page(f"jobs?open={id_}").page.get_by_test_id("timeline.event")).to_contain_text(pieces)
         spans = world.broker.rpc({"type": "job", "id": id_})["life"]
         same([span["from"] for span in spans[1:]], [span["to"] for span in spans[:-1]])

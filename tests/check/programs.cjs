@@ -33,9 +33,11 @@ function program(handler, times, add) {
   };
 }
 
+// If the hour changed between two adds, two windows would be equal.
+const STARTED_AT = Date.now();
 const PROGRAMS = {
   'bug-no-key': program(never, 5, queue => queue.add('backup', {})),
-  'bug-hour-in-id': program(never, 4, (queue, hour) => queue.add('export', { shop: 7 }, { jobId: `export-${Math.floor(Date.now() / HOUR) + hour}` })),
+  'bug-hour-in-id': program(never, 4, (queue, hour) => queue.add('export', { shop: 7 }, { jobId: `export-${Math.floor(STARTED_AT / HOUR) + hour}` })),
   'bug-trace-id': program(never, 4, queue => queue.add('sync', { user: 1, traceId: randomUUID() })),
   'bug-retrying-copies': program(fail, 3, queue => queue.add('fetch', { feed: 'a' }, { id: 'a', attempts: 5, backoff: HOUR })),
   'bug-completed-id': program(succeed, 12, queue => queue.add('plan', { goal: 1 }, { jobId: 'plan_g1', removeOnComplete: 200 })),
@@ -61,7 +63,7 @@ const PROGRAMS = {
   'ok-reminders': program(never, 3, (queue, day) => queue.add('remind', { user: 1 }, { delay: (day + 1) * 24 * HOUR })),
   'ok-overdue-reminders': program(never, 4, (queue, step) => queue.add('remind', { user: 1 }, { delay: step })),
   'ok-one-successor': program(never, 2, queue => queue.add('reindex', {})),
-  'ok-hourly-windows': program(never, 5, (queue, hour) => queue.add('sum', { timestamp: (Math.floor(Date.now() / HOUR) - hour) * HOUR })),
+  'ok-hourly-windows': program(never, 5, (queue, hour) => queue.add('sum', { timestamp: (Math.floor(STARTED_AT / HOUR) - hour) * HOUR })),
   'ok-request-is-the-work': program(never, 5, queue => queue.add('approve', { requestId: randomUUID() })),
   'ok-throttle': program(succeed, 5, (queue, load) => queue.add('ping', { load }, key('host-1', { ttl: HOUR }))),
   'ok-retried-request': program(never, 3, queue => queue.add('charge', { order: 1, traceId: randomUUID() }, key('order-1'))),

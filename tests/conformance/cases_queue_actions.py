@@ -7,6 +7,7 @@ from conformance.driver_bull import Bull
 from conformance.drivers import HOUR, BullMq, Bunqueue
 from conformance.session import case, needs
 from kit.assertions import contains, same
+from kit.clock import NOT_DUE
 
 
 def activity(t):
@@ -124,7 +125,7 @@ def flows_and_schedules(t):
     """a flow's job can be edited, and a clean preview leaves out the jobs that a flow or a schedule needs"""
     t.server.add(t.queue)
     t.server.add_flow(t.queue)
-    t.server.add_schedule(t.queue, f"{t.queue}-nightly", "0 3 * * *")
+    t.server.add_schedule(t.queue, f"{t.queue}-nightly", NOT_DUE)
     t.connect(allow_changes=True)
     for job in t.cli("jobs", "--state", "waiting", "--state", "waiting-children"):
         before, (text, request) = t.server.data(t.queue, job["id"]), editor(t, job["id"])

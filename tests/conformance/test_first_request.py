@@ -11,6 +11,7 @@ from conformance.drivers import HOUR, BullMq, Bunqueue, Onceover
 from conformance.session import Refused, Session
 from kit.assertions import same
 from kit.broker import ROOT
+from kit.clock import NOT_DUE
 from kit.proxy import Proxy
 
 QUEUE = "orders"
@@ -74,7 +75,7 @@ def test_first_request(server, running, broker):
     # A waiting job would raise an alert after some time.
     job = driver.add_in_state(QUEUE, "delayed", key="held")
     driver.add(QUEUE, key="held")
-    driver.add_schedule(QUEUE, "yearly", "0 0 1 1 *")
+    driver.add_schedule(QUEUE, "yearly", NOT_DUE)
     with Proxy(driver.port) as proxy:
         t = Session(broker, driver, proxy, QUEUE)
         t.connect()

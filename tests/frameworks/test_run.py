@@ -131,7 +131,7 @@ def test_source_maps_of_a_compiled_nest_application(broker):
 
 def test_jest_with_the_setup_line_of_the_manual(broker):
     Path("setup.js").write_text(re.search(r"```js\n(.*)", Path(ROOT, "docs/run.md").read_text())[1])
-    Path("package.json").write_text(json.dumps({"jest": {"setupFiles": ["./setup.js"]}}))
+    Path("package.json").write_text(json.dumps({"jest": {"setupFiles": ["./setup.js"], "testTimeout": round(PATIENCE_S * 1000)}}))
     start = "const { queue, flows } = require('./open.cjs');"
     Path("a.test.js").write_text(f"{start}\ntest('a', async () => {{\nawait queue.add('jest', {{}});\n{CLOSE} }});")
     done = run(broker.port, "node", "node_modules/jest/bin/jest.js", LIBRARY="bullmq")

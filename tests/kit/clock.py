@@ -2,10 +2,13 @@
 import os
 import struct
 import subprocess
+import time
 
 from .broker import Broker
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+# A cron pattern that is due in about half a year.
+NOT_DUE = f"0 0 1 {(time.gmtime().tm_mon + 5) % 12 + 1} *"
 
 
 class Clock:

@@ -6,12 +6,10 @@ from types import SimpleNamespace
 
 from attach.servers import Program
 from conformance.drivers import HOUR, TOKEN, BullMq
+from kit.clock import NOT_DUE
 from kit.wire import Wire
 from previews.scenario import EXPIRED, MAIN, PARTS, PREFIXES, QUEUES
 from redis_server.client import RedisBroker, TextClient
-
-# A cron pattern that is due in about half a year.
-NOT_DUE = f"0 0 1 {(time.gmtime().tm_mon + 5) % 12 + 1} *"
 
 
 def options_without_defaults(**options):

@@ -1,13 +1,14 @@
 """The Python client's schedulers: what it sends arrives, fires, and can be taken back."""
 from bunqueue import CommandError
 
+from kit.clock import NOT_DUE
 from sdk.python.client import connect, fresh, pull, refused, same, until
 
 
 def test_schedulers():
     """upsert_job_scheduler, add_cron and every: one schedule each, shown as it was asked for, until it is removed"""
     with connect() as queue:
-        daily, often, tick = fresh("daily"), fresh("often"), fresh("tick")
+        daily, yearly, tick = fresh("daily"), fresh("yearly"), fresh("tick")
         options = {"attempts": 4, "priority": 2, "backoff": 250, "remove_on_complete": True, "deduplication": {"id": "k", "ttl": 5_000}}
         template = {"name": "report", "data": {"n": 1}, "opts": options}
         queue.upsert_job_scheduler(daily, {"pattern": "0 3 * * *", "tz": "Europe/Berlin", "limit": 5}, template)
@@ -16,17 +17,17 @@ def test_schedulers():
                   "executions": 0, "maxLimit": 5, "timezone": "Europe/Berlin", "priority": 2}
         same({name: shown.get(name) for name in wanted}, wanted)
         same(queue.get_job_scheduler(fresh("none")), None)
-        queue.add_cron(often, "*/5 * * * *", {"a": 1})
+        queue.add_cron(yearly, NOT_DUE, {"a": 1})
         queue.every(tick, 100, {"b": 2}, limit=1, immediately=True)
         job = until("it fires", lambda: pull(queue)[0])
         same((job.name, job.data), (tick, {"name": tick, "b": 2}))
         mine = [one["name"] for one in queue.get_job_schedulers() if one["queue"] == queue.name]
-        same(sorted(set(mine) - {tick}), sorted([daily, often]))
+        same(sorted(set(mine) - {tick}), sorted([daily, yearly]))
         same(queue.get_job_schedulers_count() >= 2, True)
-        for name in (daily, often):
+        for name in (daily, yearly):
             queue.remove_job_scheduler(name)
         refused("Cron job not found", lambda: queue.remove_job_scheduler(daily))
-        same(queue.get_job_scheduler(often), None)
+        same(queue.get_job_scheduler(yearly), None)
 
 
 def test_scheduled_jobs():
