@@ -104,6 +104,18 @@ def test_obliterated_queue(request, server, name):
     same(rows("keys", address), [])
 
 
+def test_why_claims_no_ttl_for_a_key_that_never_had_one(redis):
+    address = f"127.0.0.1:{redis.port}"
+    with Program(SimpleNamespace(url=f"redis://{address}")) as program, Client(redis.port) as client:
+        queue = Queue(None, program, "no-ttl")
+        queue.run("complete", deduplication={"id": "x"})
+        client("SET", "bull:no-ttl:de:x", "1")
+        queue.add(deduplication={"id": "x"})
+    answer = " ".join(onceoverd("why", address, "--queue", "no-ttl", "x")[1].split())
+    assert "outlived its job" in answer
+    assert "gave the key a TTL" not in answer
+
+
 def test_local_warnings(stack, tmp_path):
     """a local BullMQ queue gets the key warnings, the debouncing alert and the longest wait of a bunqueue queue"""
     clock, added_at = Clock(tmp_path), int(time.time() * 1000) - 60_000

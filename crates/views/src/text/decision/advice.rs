@@ -180,10 +180,13 @@ impl Adviser<'_> {
                 );
             }
             if dedup.ttl_ms.is_none() || (dedup.keep_last && has_keep_last) {
-                return Advice::without_trial(format!(
-                    "An earlier add or Set TTL gave the key a TTL. Use the same `{}` options for every add with this key.",
-                    self.key_option()
-                ));
+                let fix = format!("the same `{}` options for every add with this key", self.key_option());
+                let is_ttl_known = self.add.trace.key_after.is_some() || self.add.held_key.is_some();
+                return Advice::without_trial(if is_ttl_known {
+                    format!("An earlier add or Set TTL gave the key a TTL. Use {fix}.")
+                } else {
+                    format!("The key outlived its job. If it is stuck, release it. Otherwise, use {fix}.")
+                });
             }
         }
         if !has_keep_last {
