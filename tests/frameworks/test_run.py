@@ -121,6 +121,14 @@ def test_bun_gets_the_same_stack_for_an_add_that_the_broker_rejects(broker):
     assert "1 add (1 rejected). 1 finding." in hooked.stderr
 
 
+def test_bun_without_the_setup_line_gets_that_advice_and_no_other(broker):
+    add = "await require('./open.cjs').queue.add('a', {});"
+    Path("bare.mjs").write_text(f"delete process.env.ONCEOVER_HOOK; {add} process.exit();")
+    done = run(broker.port, BUN, "bare.mjs", LIBRARY="bunqueue")
+    assert "1 add arrived without a source line" in done.stderr
+    assert "real Redis" not in done.stderr
+
+
 def test_source_maps_of_a_compiled_nest_application(broker):
     flags = "--noCheck --sourceMap --experimentalDecorators --module nodenext --target es2022 --outDir dist".split()
     assert execute(f"{ROOT}/packaging/npm/node_modules/.bin/tsc", *flags, "nest.mts").returncode == 0

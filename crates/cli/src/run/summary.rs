@@ -52,7 +52,7 @@ pub async fn print(broker: &LocalBroker, hook: &Hook, options: &CheckOptions) ->
         super::warn(text);
     }
     warn_of_gaps(&scope, missing);
-    if scope.own_adds() + missing == 0 && !scope.owns_broker {
+    if scope.own_adds() + scope.unhooked + missing == 0 && !scope.owns_broker {
         super::warn(&format!("Found no adds from the command on this broker.{guess} {ADDRESS_FIX}"));
     }
     Ok(match report.rows.len() {
