@@ -47,7 +47,7 @@ def test_a_replay_keeps_its_age_across_a_restart(broker: Broker) -> None:
     release(broker)
     same(replay(broker, "--not-run")[0], 0)
     same(len(statuses(broker, "--queue", "mail", "--filter", "status:pending")), 4)
-    contains(replay(broker, "--add", "1")[1], "newer payload is pending", "already completed")
+    contains(replay(broker, "--add", "1")[1], "newer add is pending", "already completed")
 
 
 @pytest.mark.parametrize("scheme", [None, "bunqueue"])

@@ -29,7 +29,7 @@ pub fn gaps_note(gaps: &[LogGap]) -> Option<String> {
         periods.push(format!("from {}", plural(earlier as u64, "earlier period")));
     }
     Some(format!(
-        "Some adds and runs {} may be missing: the broker stopped before it had saved them.",
+        "Some adds and runs {} may be missing from the add log: the broker stopped before it had logged them. Jobs are stored separately.",
         periods.join(" and ")
     ))
 }

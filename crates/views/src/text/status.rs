@@ -57,8 +57,8 @@ pub fn older_payload_warning(newer: &NewerWork, deletes_work: bool) -> String {
     let job = newer_name(newer);
     match (deletes_work, newer.is_pending) {
         (true, true) => format!("This older payload will replace the newer one of {job}."),
-        (false, true) => format!("A newer payload is pending as {job}, so this older one may run after it."),
-        (_, false) => format!("A newer payload has completed as {job}, so this older one would run after it."),
+        (false, true) => format!("A newer add is pending as {job}, so this older one may run after it."),
+        (_, false) => format!("A newer add has completed as {job}, so this older one would run after it."),
     }
 }
 
