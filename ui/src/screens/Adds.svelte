@@ -78,7 +78,7 @@
       label: 'Decision',
       width: 236,
       fit: (row) => sentenceWidth(row.short) + 8,
-      max: 300,
+      max: 288,
       wraps: true,
       grow: 1,
     },
