@@ -353,7 +353,11 @@ impl Writer for BullMq {
         add::prepare(&self.servers, base, edits).await.map(PreparedAdd::from)
     }
 
-    async fn add(&self, request: &AddRequest) -> Result<AddResult, Error> {
+    async fn work_versions(&self, jobs: &[Job]) -> Result<Option<Vec<String>>, Error> {
+        copies::work_versions(&self.servers, jobs).await.map(Some)
+    }
+
+    async fn add(&self, request: &AddRequest) -> Result<Option<AddResult>, Error> {
         add::send(&self.servers, request).await
     }
 

@@ -310,15 +310,23 @@ impl Writer for BrokerBackend {
         Ok(PreparedAdd { request, key, record: None })
     }
 
-    async fn add(&self, request: &AddRequest) -> Result<AddResult, Error> {
+    async fn work_versions(&self, jobs: &[Job]) -> Result<Option<Vec<String>>, Error> {
+        match self.client.kind() {
+            ServerKind::Onceover => onceover::logged_add::work_versions(&self.client, jobs).await,
+            ServerKind::Bunqueue => bunqueue::add::work_versions(&self.client, jobs).await.map(Some),
+        }
+    }
+
+    async fn add(&self, request: &AddRequest) -> Result<Option<AddResult>, Error> {
         match self.client.kind() {
             ServerKind::Onceover => {
                 let mut push = crate::Push::from(request);
                 push.fields["replayOf"] = request.replay_of().into();
                 push.fields["replayOnce"] = request.is_exclusive.then_some(true).into();
+                push.fields["mayDelete"] = request.may_delete.clone().into();
                 onceover::send(&self.client, &push).await
             }
-            ServerKind::Bunqueue => bunqueue::add::send(&self.client, &request.into()).await,
+            ServerKind::Bunqueue => bunqueue::add::send(&self.client, request).await,
         }
     }
 

@@ -152,14 +152,15 @@ impl Client {
         Ok(if job.key.is_some() { dedup } else { Value::Null })
     }
 
-    /// Sends an add at most once, and returns the server's response.
-    pub async fn push(&self, push: &Push) -> Result<Value, Error> {
+    /// Sends an add at most once, and returns the server's response, or `None` if `mayDelete` has stopped the add.
+    pub async fn push(&self, push: &Push) -> Result<Option<Value>, Error> {
         match self.connection.execute_packed("PUSH", &push.encode()).await? {
             Err(rejection) if rejection.is_extended() => Err(Error::new(
                 ErrorKind::Other,
                 "The add was rejected, because the job that holds the key is no longer waiting. The key's TTL was reset.",
             )),
-            response => Ok(response?),
+            Err(rejection) if rejection.is_unexpected_deletion() => Ok(None),
+            response => Ok(Some(response?)),
         }
     }
 

@@ -24,6 +24,10 @@ impl Rejection {
     pub fn is_extended(&self) -> bool {
         self.reason.contains("(extended TTL)")
     }
+
+    pub fn is_unexpected_deletion(&self) -> bool {
+        self.reason == onceover_engine::api::rejection::Rejection::UnexpectedDeletion.to_string()
+    }
 }
 
 impl From<Rejection> for Error {

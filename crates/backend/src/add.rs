@@ -178,10 +178,12 @@ pub struct AddResult {
     pub job: String,
     /// The add's number in the log and the explanation of its decision, if the broker is in this process.
     pub logged: Option<(u64, String)>,
+    /// The ID of the replaced job, from a server that may not have checked [`AddRequest::may_delete`](crate::AddRequest::may_delete).
+    pub replaced: Option<String>,
 }
 
 impl AddResult {
     pub fn new(decision: Decision, job: String) -> AddResult {
-        AddResult { decision, job, logged: None }
+        AddResult { decision, job, logged: None, replaced: None }
     }
 }

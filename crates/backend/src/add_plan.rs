@@ -6,6 +6,8 @@ use crate::{
     OriginalAdd, Plan, Prediction, QueueName, Refusal, Result,
 };
 
+const OWNER_CHANGED: &str = "The job that holds the key or ID changed after the preview, so the add would delete work that the preview did not name.";
+
 /// Displays as a sentence.
 #[derive(Clone, Debug, PartialEq, Eq, strum::Display)]
 pub enum Loss {
@@ -98,14 +100,20 @@ impl Guarded {
         self.plan_request(&AddRequest { schedule: Some(id.to_owned()), ..template.request }, &edits).await
     }
 
-    /// Sends a planned add. The inner error says what has changed since the preview, in which case nothing was sent.
+    /// Sends a planned add. The inner error says what has changed since the preview, in which case nothing was added.
     pub fn add(&self, plan: Plan<AddJob>) -> BoxFuture<'_, Result<Result<AddResult, &'static str>>> {
         Box::pin(async move {
-            let plan = self.open(plan, Capability::Add).await?;
+            let mut plan = self.open(plan, Capability::Add).await?;
+            let at_risk = self.counted_error(self.work_at_risk(&plan).await)?;
+            // The versions are read first, so they cannot be those of a job that appears after the check or the copy.
+            if plan.prediction.add.key.is_some() || plan.prediction.has_custom_id {
+                plan.request.may_delete =
+                    self.counted_error(self.read(self.backend.work_versions(&at_risk.jobs)).await)?;
+            }
             if let Some(change) = self.counted_error(self.change_since(&plan).await)? {
                 return Ok(Err(change));
             }
-            self.write_one(Capability::Add, self.send_add(&plan)).await.map(Ok)
+            Ok(self.write_one(Capability::Add, self.send_add(&plan, at_risk)).await?.ok_or(OWNER_CHANGED))
         })
     }
 
@@ -126,6 +134,6 @@ impl Guarded {
         }
         let named = plan.prediction.loss_versions();
         let is_covered = self.predict_add(&prepared).await?.loss_versions().iter().all(|loss| named.contains(loss));
-        Ok((!is_covered).then_some("The job that holds the key or ID changed after the preview, so the add would delete work that the preview did not name."))
+        Ok((!is_covered).then_some(OWNER_CHANGED))
     }
 }

@@ -7,7 +7,8 @@ use crate::{
     AddJob, AddResult, Backend, BoxFuture, CleanBatch, Cleaned, Decision, Deletions, Error, ErrorKind, Guarded, Job,
     JobChange, JobState, Key, ListedJob, Outcome, Purge, QueueName, Result, Target,
 };
-use onceover_engine::model::key;
+use onceover_engine::model::key::{self, DecisionCode};
+use serde_json::Value;
 use std::sync::Arc;
 
 /// The copies of one batch. Unless they are settled, their next reader asks the server whether the jobs still exist.
@@ -210,34 +211,68 @@ impl Guarded {
         }
     }
 
-    pub(crate) async fn send_add(&self, plan: &AddJob) -> Result<AddResult> {
+    pub(crate) async fn work_at_risk(&self, plan: &AddJob) -> Result<WorkAtRisk> {
         let mut jobs: Vec<Job> = plan.deletions().collect();
-        // Depending on its version, BullMQ drops a leftover deferred add when a new job takes the key.
-        let mut leftover = None;
-        if self.system().is_on_redis() && plan.prediction.decision.outcome() == key::Outcome::Created {
+        let decision = plan.prediction.decision;
+        if !self.system().is_on_redis() {
+            // An add with `repeat` replaces its series' next run if they differ. A job's dependents can finish before the add arrives.
+            let options: Value = plan.request.options.as_deref().and_then(|text| text.parse().ok()).unwrap_or_default();
+            if (options["repeat"].is_object() || decision == DecisionCode::RejectedDependents)
+                && !plan.prediction.deletes_unfinished_work()
+                && let Some(held) = &plan.prediction.held
+                && let Some(owner) = held.owner.as_ref().filter(|owner| owner.state.is_unfinished())
+            {
+                jobs.push(Job { state: owner.state, ..of_key(held) });
+            }
+        } else if decision.outcome() == key::Outcome::Created {
             jobs = jobs.into_iter().map(|job| with_deferred_add(job, false)).collect();
-            leftover = self.deferred_add_of(plan).await?;
+            if let Some(leftover) = self.deferred_add_of(plan).await? {
+                jobs.push(leftover);
+                return Ok(WorkAtRisk { jobs, has_leftover: true });
+            }
         }
-        let planned = jobs.len();
-        jobs.extend(leftover);
+        Ok(WorkAtRisk { jobs, has_leftover: false })
+    }
+
+    pub(crate) async fn send_add(&self, plan: &AddJob, at_risk: WorkAtRisk) -> Result<Option<AddResult>> {
+        let WorkAtRisk { mut jobs, has_leftover } = at_risk;
         let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
-        let result = self.backend.add(&plan.request).await;
-        let outcome = |job: &Job, added: &AddResult| match (job.state, &added.decision) {
-            (JobState::Gone, Decision::Deferred | Decision::DeferredUpdated)
-            | (JobState::Failed, Decision::Created)
-            | (_, Decision::Replaced) => Outcome::Applied,
-            (_, Decision::Unknown) => Outcome::Unknown(String::new()),
-            _ => Outcome::Stale,
+        let added = match self.backend.add(&plan.request).await {
+            Ok(Some(added)) => added,
+            not_added => return saved.settle_together(jobs.len(), not_added.map(|_| Outcome::Stale)).map(|_| None),
         };
-        let mut outcomes =
-            result.clone().map(|added| Vec::from_iter(jobs[..planned].iter().map(|job| outcome(job, &added))));
-        if let Ok(outcomes) = &mut outcomes
-            && jobs.len() > planned
-            && let Ok(remaining) = self.deferred_add_of(plan).await
-        {
+        if has_leftover {
+            jobs.pop();
+        }
+        let mut outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome_of_add(job, &added)).collect();
+        if has_leftover && let Ok(remaining) = self.deferred_add_of(plan).await {
             outcomes.push(if remaining.is_some() { Outcome::Stale } else { Outcome::Applied });
         }
-        saved.settle(outcomes.as_deref());
-        result
+        if let Some(id) = &added.replaced
+            && jobs.iter().all(|job| job.id != *id)
+            && let Some(store) = &saved.store
+        {
+            let cause = format!("Job `{id}` took the key just before the add replaced it.");
+            store.settle(vec![(Err(cause), Fate::Removed)]);
+        }
+        saved.settle(Ok(&outcomes));
+        Ok(Some(added))
+    }
+}
+
+/// The [`Deletions`] of an add, and the work whose deletion cannot be predicted.
+pub(crate) struct WorkAtRisk {
+    pub(crate) jobs: Vec<Job>,
+    /// Whether the last row is a leftover deferred add, which some versions of BullMQ drop when a new job takes the key.
+    has_leftover: bool,
+}
+
+fn outcome_of_add(job: &Job, added: &AddResult) -> Outcome {
+    match (job.state, &added.decision) {
+        (JobState::Gone, Decision::Deferred | Decision::DeferredUpdated)
+        | (JobState::Failed, Decision::Created | Decision::Replaced) => Outcome::Applied,
+        (_, Decision::Replaced) if added.replaced.as_ref().is_none_or(|id| *id == job.id) => Outcome::Applied,
+        (_, Decision::Unknown) => Outcome::Unknown(String::new()),
+        _ => Outcome::Stale,
     }
 }

@@ -317,7 +317,11 @@ impl Writer for Labeled {
         Ok(PreparedAdd { request: prepared.request.labeled(self.system), ..prepared })
     }
 
-    async fn add(&self, request: &AddRequest) -> Result<AddResult> {
+    async fn work_versions(&self, jobs: &[Job]) -> Result<Option<Vec<String>>> {
+        self.inner.work_versions(&unlabeled(jobs)).await
+    }
+
+    async fn add(&self, request: &AddRequest) -> Result<Option<AddResult>> {
         self.inner.add(&request.unlabeled()).await
     }
 

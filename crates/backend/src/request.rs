@@ -33,6 +33,8 @@ pub struct AddRequest {
     pub is_exclusive: bool,
     /// On Redis, when the job becomes ready, whatever `delay` its options have.
     pub due_at: Option<i64>,
+    /// The [versions](crate::Writer::work_versions) of all the work that the add may delete. `None` sets no condition.
+    pub may_delete: Option<Vec<String>>,
 }
 
 impl AddRequest {

@@ -93,6 +93,15 @@ impl Counted for AddResult {
     }
 }
 
+impl Counted for Option<AddResult> {
+    fn add_to(&self, tally: &mut Tally) {
+        match self {
+            Some(added) => added.add_to(tally),
+            None => tally.skipped += 1,
+        }
+    }
+}
+
 impl Counted for Cleaned {
     fn add_to(&self, tally: &mut Tally) {
         (tally.applied, tally.skipped) = (tally.applied + self.removed, tally.skipped + self.skipped);

@@ -89,8 +89,15 @@ pub trait Writer: Backend {
         Err(self.capabilities().unsupported(Capability::Add))
     }
 
-    /// Sends a request that has just been prepared, and creates the queue if necessary.
-    async fn add(&self, _request: &AddRequest) -> Result<AddResult> {
+    /// Identifies the current content of an add's [`Deletions`](crate::Deletions), for [`AddRequest::may_delete`]. Returns `None` if that
+    /// condition cannot be checked. Changes nothing.
+    async fn work_versions(&self, _jobs: &[Job]) -> Result<Option<Vec<String>>> {
+        Ok(None)
+    }
+
+    /// Sends a request that has just been prepared, and creates the queue if necessary. Returns `None`, and changes nothing, if the add
+    /// would delete work that [`AddRequest::may_delete`] does not list.
+    async fn add(&self, _request: &AddRequest) -> Result<Option<AddResult>> {
         Err(self.capabilities().unsupported(Capability::Add))
     }
 

@@ -27,6 +27,7 @@ const DEFAULT_NAME: &str = "default";
 /// Maximum attempts per add. An attempt fails if the key's owner changed since it was read.
 const ATTEMPTS_MAX: usize = 10;
 const PRIORITY_MAX: i32 = (1 << 21) - 1;
+const SCRIPT: &str = source!("work_version.lua", "add.lua");
 
 /// A job as BullMQ or Bull stores it.
 pub struct StoredJob<'a> {
@@ -231,14 +232,15 @@ fn invalid_option(flavor: Flavor, job: &NewJob) -> Option<(&'static str, String)
 }
 
 /// Runs `scripts/add.lua`.
-pub async fn send(servers: &Servers, request: &AddRequest) -> Result<AddResult, Error> {
+pub async fn send(servers: &Servers, request: &AddRequest) -> Result<Option<AddResult>, Error> {
     let (conn, keyspace, flavor) = &locate(servers, request).await?;
     let job = &StoredJob::from(request);
     if *flavor == Flavor::Bull {
-        return bull::add(conn, keyspace, job, request).await;
+        return bull::add(conn, keyspace, job, request).await.map(Some);
     }
     let options: Json = serde_json::from_str(job.options).unwrap_or_default();
     let version = Version::read(conn, keyspace).await?;
+    let may_delete = request.may_delete.as_ref().map(|versions| versions.join(" "));
     for _ in 0..ATTEMPTS_MAX {
         let owner = if job.key.is_empty() { String::new() } else { read_owner(conn, keyspace, job.key).await? };
         let timestamp = match loose_number(&options["timestamp"]).filter(|timestamp| *timestamp != 0.0) {
@@ -246,19 +248,21 @@ pub async fn send(servers: &Servers, request: &AddRequest) -> Result<AddResult, 
             None => crate::now(conn).await?,
         };
         let args = script_args(keyspace, job, &options, &owner, timestamp, version);
-        let args: Vec<&str> = args.iter().map(AsRef::as_ref).collect();
-        let response =
-            script::run_add(conn, source!("add.lua"), &script_keys(keyspace, job.key, &owner), &args, request).await?;
+        let mut args: Vec<&str> = args.iter().map(AsRef::as_ref).collect();
+        if let Some(versions) = &may_delete {
+            args.extend(["", "", "0", versions]);
+        }
+        let response = script::run_add(conn, SCRIPT, &script_keys(keyspace, job.key, &owner), &args, request).await?;
         if let [Some(decision), Some(job)] = &list(&response).iter().map(text).collect::<Vec<_>>()[..]
             && decision != "again"
         {
-            return Ok(AddResult::new(Decision::parse(decision), job.clone()));
+            return Ok((decision != "stale").then(|| AddResult::new(Decision::parse(decision), job.clone())));
         }
     }
     Err(Error::new(ErrorKind::Other, "The job was not added because the key's owner kept changing. Try again."))
 }
 
-/// Appends the add of a flow's job, whose key must be free. `links` are the last arguments of `scripts/add.lua`.
+/// Appends the add of a flow's job, whose key must be free. `links` are its ID and its flow arguments for `scripts/add.lua`.
 pub async fn append_linked(
     commands: &mut Pipeline,
     conn: &Connection,
@@ -273,7 +277,7 @@ pub async fn append_linked(
     args[0] = id.into();
     let args: Vec<&str> = args.iter().map(AsRef::as_ref).chain([parent, parent_json, has_children]).collect();
     let keys = script_keys(keyspace, job.key, "");
-    commands.cmd("EVAL").arg(source!("add.lua")).arg(keys.len()).arg(keys).arg(args);
+    commands.cmd("EVAL").arg(SCRIPT).arg(keys.len()).arg(keys).arg(args);
     Ok(())
 }
 

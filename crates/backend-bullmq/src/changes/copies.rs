@@ -183,6 +183,26 @@ pub async fn read_deferred_add(servers: &Servers, owner: &Job) -> CopyRead {
     Ok(Some(JobCopy { tie: add.refusal.map(|_| Tie::Flow), ..JobCopy::of_deferred_add(add.request, &key) }))
 }
 
+/// Reads the versions that `scripts/add.lua` compares.
+pub async fn work_versions(servers: &Servers, jobs: &[Job]) -> Result<Vec<String>, Error> {
+    let script = concat!(include_str!("../scripts/work_version.lua"), include_str!("../scripts/read_versions.lua"));
+    let mut versions = Vec::new();
+    for job in jobs {
+        let keyspace = Keyspace::from(&job.queue);
+        let conn = servers.for_queue(&keyspace).await?;
+        let mut hashes = Vec::new();
+        if job.state != JobState::Gone {
+            hashes.push(keyspace.key(&job.id));
+        }
+        if job.links.has_deferred_add {
+            hashes.extend(job.key.as_deref().map(|key| keyspace.deferred_key(key)));
+        }
+        let response = conn.query_one(cmd("EVAL").arg(script).arg(hashes.len()).arg(hashes)).await?;
+        versions.extend(list(&response).iter().filter_map(text));
+    }
+    Ok(versions)
+}
+
 /// Finds the delayed jobs that `steps.schedule` in `scripts/purge.lua` deletes.
 pub async fn next_runs(servers: &Servers, queue: &QueueName, id: &str) -> Result<Vec<Job>, Error> {
     let keyspace = Keyspace::from(queue);

@@ -26,16 +26,16 @@ const REFUSALS: [&str; 18] = [
     "ACL failure",
 ];
 
-/// Returns the source of a script in `scripts/`, preceded by the shared functions.
+/// Joins files in `scripts/` into a script, preceded by the shared functions.
 macro_rules! source {
-    ($name:literal) => {
+    ($($name:literal),+) => {
         concat!(
             include_str!("../scripts/access.lua"),
             include_str!("../scripts/job_fields.lua"),
             include_str!("../scripts/layout.lua"),
             include_str!("../scripts/links.lua"),
             include_str!("../scripts/unchanged.lua"),
-            include_str!(concat!("../scripts/", $name)),
+            $(include_str!(concat!("../scripts/", $name)),)+
         )
     };
 }

@@ -4,8 +4,9 @@
 -- ARGV: custom ID or "", name, data, options, now, delay, priority, push command, key or "", TTL or 0, extend, replace,
 --   keepLastIfActive, reschedule ("1" or "0"), expected owner or "", "1" if a key whose owner is gone is free, "1" to
 --   also emit `debounced`, prefix of the queue's job hashes. A flow's job also has its parent's hash or "", its `parent`
---   field, and "1" if it has children
--- Returns the decision and the job ID. The decision is "again" if the key's owner has changed.
+--   field, and "1" if it has children. An optional last argument has the versions of all the work that the add may delete
+-- Returns the decision and the job ID. The decision is "again" if the key's owner has changed, and "stale" if the add
+-- would delete other work.
 local id, now, delay, priority, ttl = ARGV[1], tonumber(ARGV[5]), tonumber(ARGV[6]), tonumber(ARGV[7]), tonumber(ARGV[10])
 local extend, replace, keep_last, reschedule = ARGV[11] == '1', ARGV[12] == '1', ARGV[13] == '1', ARGV[14] == '1'
 local owner, decision = ARGV[15], 'created'
@@ -34,9 +35,29 @@ local function delay_job(job, timestamp)
   redis.call('ZADD', KEYS[11], tonumber(redis.call('ZRANGE', KEYS[8], 0, 0, 'WITHSCORES')[2]) / 4096, '1')
 end
 
+-- Decides whether an add whose key is held replaces the owner, frees the key or is deferred. Changes nothing.
+local function choose_action()
+  if replace and redis.call('ZSCORE', KEYS[8], owner) then return 'replace' end
+  if ARGV[16] == '1' and redis.call('PTTL', KEYS[2]) == -1 and redis.call('EXISTS', KEYS[13]) == 0 then return 'free' end
+  if keep_last and redis.call('LPOS', KEYS[7], owner) then return 'defer' end
+  return nil
+end
+
+local function may_delete(hash)
+  local version = work_version(hash)
+  return not version or string.find(ARGV[22], version, 1, true)
+end
+
+local function is_allowed(action)
+  if not action or not ARGV[22] then return true end
+  if action == 'replace' then return may_delete(KEYS[13]) and (ARGV[16] ~= '1' or may_delete(KEYS[3])) end
+  return may_delete(KEYS[3])
+end
+
 -- Handles an add whose key is held. Returns the decision, or nil if a job is to be created.
-local function deduplicate()
-  if replace and redis.call('ZREM', KEYS[8], owner) == 1 then
+local function deduplicate(action)
+  if action == 'replace' then
+    redis.call('ZREM', KEYS[8], owner)
     redis.call('DEL', KEYS[13], KEYS[14], KEYS[15], KEYS[16], KEYS[17], KEYS[18])
     redis.call('XADD', KEYS[12], '*', 'event', 'removed', 'jobId', owner, 'prev', 'delayed')
     emit_deduplicated(id, owner)
@@ -45,12 +66,12 @@ local function deduplicate()
     decision = 'replaced'
     return nil
   end
-  if ARGV[16] == '1' and redis.call('PTTL', KEYS[2]) == -1 and redis.call('EXISTS', KEYS[13]) == 0 then
+  if action == 'free' then
     redis.call('DEL', KEYS[3])
     set_owner(id)
     return nil
   end
-  if keep_last and redis.call('LPOS', KEYS[7], owner) then
+  if action == 'defer' then
     local had_deferred = redis.call('DEL', KEYS[3])
     redis.call('HSET', KEYS[3], 'name', ARGV[2], 'data', ARGV[3], 'opts', ARGV[4], 'jid', id)
     redis.call('PERSIST', KEYS[2])
@@ -71,11 +92,14 @@ if ARGV[9] ~= '' and (redis.call('GET', KEYS[2]) or '') ~= owner then return {'a
 local commands = 'INCR HSET XADD ZADD ' .. (delay > 0 and 'ZREVRANGEBYSCORE ZRANGE' or priority > 0 and '' or ARGV[8])
   .. (meta[2] and ' LLEN' or '') .. (ARGV[9] ~= '' and ' SET' or '')
 if owner ~= '' then
-  commands = commands .. ' DEL PTTL' .. (replace and ' ZREM' or '') .. (keep_last and ' LPOS PERSIST' or '')
+  commands = commands .. ' DEL PTTL' .. (replace and ' ZREM ZSCORE' or '') .. (keep_last and ' LPOS PERSIST' or '')
     .. (reschedule and ' ZSCORE ZREVRANGEBYSCORE ZRANGE' or '')
 end
 local denied = denial(KEYS[4], commands)
 if denied then return denied end
+local action = owner ~= '' and choose_action()
+-- An add whose custom ID is taken deletes nothing.
+if not is_allowed(action) and (id == '' or redis.call('EXISTS', ARGV[18] .. id) == 0) then return {'stale', ''} end
 -- Every add takes a number in the same script that writes its events, so that the events are in the order of their numbers.
 local number = redis.call('INCR', KEYS[1])
 if not meta[3] then redis.call('HSET', KEYS[4], 'opts.maxLenEvents', 10000) end
@@ -89,7 +113,7 @@ if ARGV[9] ~= '' then
   if owner == '' then
     set_owner(id)
   else
-    local duplicate_decision = deduplicate()
+    local duplicate_decision = deduplicate(action)
     if duplicate_decision then return {duplicate_decision, owner} end
   end
 end

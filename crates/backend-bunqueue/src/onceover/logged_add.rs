@@ -3,7 +3,7 @@
 use super::adds::parse_add;
 use crate::{Client, Push};
 use onceover_backend::record::LoggedRequest;
-use onceover_backend::{Add, BatchMember, Caveat, Error, ErrorKind, LogSelection, OriginalAdd};
+use onceover_backend::{Add, BatchMember, Caveat, Error, ErrorKind, Job, LogSelection, OriginalAdd};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -79,6 +79,22 @@ pub async fn check_replay(client: &Client, seq: u64, fields: &Value) -> Result<(
 /// Returns the command that the broker rebuilds from a job, without its payload. An older broker returns `None`.
 pub async fn job_fields(client: &Client, id: &str) -> Result<Option<Value>, Error> {
     Ok(read_page(client, json!({ "jobId": id, "limit": 0 })).await?.job_fields)
+}
+
+/// See [`Writer::work_versions`](onceover_backend::Writer::work_versions). An older broker has no versions.
+pub async fn work_versions(client: &Client, jobs: &[Job]) -> Result<Option<Vec<String>>, Error> {
+    let mut ids: Vec<Option<&str>> = jobs.iter().map(|job| Some(&*job.id)).collect();
+    if ids.is_empty() {
+        ids.push(None);
+    }
+    let mut versions = Vec::new();
+    for id in ids {
+        let query = json!({ "cmd": "ListAdds", "request": true, "jobId": id, "limit": 0 });
+        let response = client.connection().query(query).await?;
+        let Some(version) = response["data"].get("jobVersion") else { return Ok(None) };
+        versions.extend(version.as_str().map(str::to_owned));
+    }
+    Ok(Some(versions))
 }
 
 /// Interprets the request of the logged add `seq`.

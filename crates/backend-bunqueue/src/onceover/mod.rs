@@ -12,8 +12,8 @@ use crate::{Client, Push};
 use onceover_backend::{AddResult, Decision, Error};
 
 /// Sends an add, and reads its decision from the response.
-pub async fn send(client: &Client, push: &Push) -> Result<AddResult, Error> {
-    let response = client.push(push).await?;
+pub async fn send(client: &Client, push: &Push) -> Result<Option<AddResult>, Error> {
+    let Some(response) = client.push(push).await? else { return Ok(None) };
     let decision = match response["duplicate"].as_str() {
         Some("jobId") => Decision::ExistingJobId,
         Some("extend") => Decision::Extended,
@@ -22,5 +22,6 @@ pub async fn send(client: &Client, push: &Push) -> Result<AddResult, Error> {
         None if response["replaced"].is_null() => Decision::Created,
         None => Decision::Replaced,
     };
-    Ok(AddResult::new(decision, response["id"].as_str().unwrap_or_default().to_owned()))
+    let added = AddResult::new(decision, response["id"].as_str().unwrap_or_default().to_owned());
+    Ok(Some(AddResult { replaced: response["replaced"].as_str().map(str::to_owned), ..added }))
 }

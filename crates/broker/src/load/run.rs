@@ -15,7 +15,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -43,11 +43,31 @@ pub struct RunPlan {
 
 /// Saves the jobs that a run's adds replace.
 pub trait RunSaver: Send + Sync {
-    /// Awaits `send`, which sends one add. Returns its response, and a warning if the add deleted a job that has no copy.
+    /// Sends one add. Returns its response, and a warning if the add deleted a job that has no copy.
     fn save_and_send<'a>(
         &'a self,
-        send: BoxFuture<'a, io::Result<Value>>,
+        command: &'a [u8],
+        connection: &'a RunConnection,
     ) -> BoxFuture<'a, io::Result<(Value, Option<String>)>>;
+}
+
+/// One of a run's client connections.
+pub struct RunConnection(tokio::sync::Mutex<DuplexStream>);
+
+impl RunConnection {
+    /// Sends a command without its length prefix, and returns the response.
+    ///
+    /// # Errors
+    /// The broker has closed the connection.
+    pub async fn call(&self, command: &[u8]) -> io::Result<Value> {
+        let mut frame = BytesMut::new();
+        write_frame(&mut frame, |out| out.extend_from_slice(command));
+        let mut stream = self.0.lock().await;
+        stream.write_all(&frame).await?;
+        let mut response = vec![0; stream.read_u32().await? as usize];
+        stream.read_exact(&mut response).await?;
+        Ok(to_json_value(&response))
+    }
 }
 
 /// Whether a run is still sending, or how it finished.
@@ -276,17 +296,9 @@ pub(crate) fn start(
 /// Opens one connection and sends adds until none is left, each after the response to the previous one.
 async fn send_adds(listener: &Listener, run: &Run, command: &[u8], saver: &dyn RunSaver) -> io::Result<()> {
     let at_limit = || io::Error::other(format!("Too many connections (max {})", listener.config.conns_max));
-    let mut stream = admit_run(listener, run.tag).ok_or_else(at_limit)?;
-    let mut frame = BytesMut::new();
-    write_frame(&mut frame, |out| out.extend_from_slice(command));
+    let connection = RunConnection(admit_run(listener, run.tag).ok_or_else(at_limit)?.into());
     while run.wait_for_next().await {
-        let send = async {
-            stream.write_all(&frame).await?;
-            let mut response = vec![0; stream.read_u32().await? as usize];
-            stream.read_exact(&mut response).await?;
-            io::Result::Ok(to_json_value(&response))
-        };
-        let (response, warning) = saver.save_and_send(Box::pin(send)).await?;
+        let (response, warning) = saver.save_and_send(command, &connection).await?;
         if let Some(warning) = warning {
             run.record_error(warning);
         }

@@ -79,12 +79,19 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
         "flushes": if system == Systems::Bunqueue { Vec::new() } else { core.add_log.flushes(core.now) },
         "now": core.now.0,
     });
-    if let Some(command) = command
-        && let Some(job) = query.job_id.as_ref().and_then(|id| core.engine.job_by_id(&JobId::parse(id)))
-    {
-        page["jobFields"] = CoreView::rebuilt_fields(job, command);
+    if let Some(command) = command {
+        let job = query.job_id.as_ref().and_then(|id| core.engine.job_by_id(&JobId::parse(id)));
+        insert_job(&mut page, core, job, command);
     }
     page
+}
+
+fn insert_job(page: &mut Value, core: &CoreView<'_>, job: Option<&Job>, command: EncodeCommand) {
+    // Even when it is null, this field tells a client that the broker checks `mayDelete`.
+    page["jobVersion"] = job.map(|job| job.work_version(core.now)).into();
+    if let Some(job) = job {
+        page["jobFields"] = CoreView::rebuilt_fields(job, command);
+    }
 }
 
 /// See [`Explainer::command`].

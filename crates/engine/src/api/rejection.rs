@@ -19,6 +19,9 @@ pub enum Rejection {
     /// `replace` found an owner that unfinished jobs depend on.
     #[error("Cannot replace deduplicated job {0} because live jobs depend on it")]
     CannotReplace(JobId),
+    /// Clients match this text.
+    #[error("Nothing was added, because the job that the add would replace has changed")]
+    UnexpectedDeletion,
     #[error("Dependency job not found: {0}")]
     DependencyNotFound(JobId),
     /// A job in a batch depends on itself.

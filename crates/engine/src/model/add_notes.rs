@@ -1,4 +1,4 @@
-//! What happened to an add before it reached the engine. The engine only passes it on to the add log.
+//! What happened to an add before it reached the engine. The engine passes it on to the add log, and acts only on `may_delete`.
 
 use crate::model::call_site::CallSite;
 use crate::model::fault::Fault;
@@ -30,6 +30,9 @@ pub struct AddNotes {
     pub starts_chain: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub call_site: Option<Arc<CallSite>>,
+    /// The [versions](crate::model::job::Job::work_version) of all the work that a `PUSH` may delete. `None` sets no condition.
+    #[serde(skip)]
+    pub may_delete: Option<Vec<String>>,
 }
 
 /// An integer of 2^53 or more, as it was written in JSON.
@@ -97,6 +100,22 @@ impl Add {
             rare.parent_id.is_some() || !rare.children_ids.is_empty() || !rare.depends_on.is_empty()
         });
         has_links || self.notes.as_ref().is_some_and(|notes| notes.starts_chain)
+    }
+
+    pub fn set_may_delete(&mut self, versions: Option<Vec<String>>) {
+        if versions.is_some() {
+            Arc::make_mut(self.notes.get_or_insert_default()).may_delete = versions;
+        }
+    }
+
+    /// Removes the condition, so that it is not logged or deferred with the add.
+    pub(crate) fn take_may_delete(&mut self) -> Option<Vec<String>> {
+        let notes = self.notes.as_mut().filter(|notes| notes.may_delete.is_some())?;
+        let versions = Arc::make_mut(notes).may_delete.take();
+        if **notes == AddNotes::default() {
+            self.notes = None;
+        }
+        versions
     }
 
     /// Labels the add with an injected fault, or removes the label.

@@ -35,10 +35,14 @@ impl Engine {
         &mut self,
         now: Timestamp,
         origin: Origin,
-        add: Add,
+        mut add: Add,
         replay_of: Option<u64>,
         effects: &mut Effects,
     ) -> Result<Reply, Rejection> {
+        // An add whose condition fails is withdrawn, so it is not logged as work that did not run.
+        if let Some(may_delete) = add.take_may_delete() {
+            self.check_deletions(now, &add, &may_delete)?;
+        }
         let source = Source { origin, bulk: None, replay_of };
         self.check_add(now, &add, None)
             .inspect_err(|reason| self.log_rejected(now, source, &add, reason, effects))

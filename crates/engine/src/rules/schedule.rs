@@ -65,8 +65,11 @@ impl Engine {
                 self.delete_schedule(now, schedule.id, effects);
                 Ok(Reply::Ok)
             }
-            ScheduleCommand::RunNow { name } => {
+            ScheduleCommand::RunNow { name, may_delete } => {
                 let schedule = found(self, &name)?;
+                if let Some(may_delete) = may_delete {
+                    self.check_deletions(now, &schedule.add(), &may_delete)?;
+                }
                 self.add_run(schedule.id, now, effects);
                 found(self, &name).map(|schedule| Reply::Schedule(ScheduleReply::One(schedule)))
             }

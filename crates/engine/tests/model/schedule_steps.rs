@@ -104,7 +104,7 @@ impl Harness {
                 (ScheduleCommand::Delete { name: name_text(*name) }, self.model.delete_schedule(*name))
             }
             ScheduleStep::RunNow(name) => {
-                (ScheduleCommand::RunNow { name: name_text(*name) }, self.model.run_now(*name))
+                (ScheduleCommand::RunNow { name: name_text(*name), may_delete: None }, self.model.run_now(*name))
             }
             ScheduleStep::Save(save) => {
                 let (request, rule) = self.save(save);

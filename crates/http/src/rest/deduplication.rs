@@ -16,6 +16,7 @@ use onceover_views::api::view::ApiErrorCode;
 use onceover_wire::decode;
 use onceover_wire::request::{Request as Decoded, Systems};
 use serde_json::{Value, json};
+use std::pin::Pin;
 use std::sync::Arc;
 
 pub const KEYS_QUERY: &[&str] = &["queue", "after", "offset", "limit", "system"];
@@ -217,8 +218,12 @@ pub async fn replay(
         ApiErrorCode::Refused => reject(StatusCode::CONFLICT, &error.message),
         _ => reject(StatusCode::SERVICE_UNAVAILABLE, &error.message),
     })?;
-    let send = run_command(Command::Push { add: replay.add.clone(), replay_of: Some(seq) }, &rest.broker);
-    let (response, warning) = replay.send(Box::pin(send), JsonResponse::to_value).await?;
+    let send = |may_delete| -> Pin<Box<dyn Future<Output = _> + Send>> {
+        let mut add = replay.add.clone();
+        add.set_may_delete(may_delete);
+        Box::pin(run_command(Command::Push { add, replay_of: Some(seq) }, &rest.broker))
+    };
+    let (response, warning) = replay.send(send, JsonResponse::to_value).await?;
     if let Some(warning) = warning {
         tracing::warn!(seq, ?warning, "a replay deleted a job that was not saved");
     }

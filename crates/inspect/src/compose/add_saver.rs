@@ -1,18 +1,24 @@
 //! Saves what an add replaces, for the adds that are sent and answered like a client's: those of a run, and the HTTP API's replay.
 
 use crate::query::core_access::read_core;
+use crate::query::local_key;
 use onceover_actions::saved::text::unsaved_warning;
 use onceover_activity::saved::Archive;
-use onceover_backend::saved::with_store;
-use onceover_backend::{AddEdits, AddRequest, BoxFuture, Deletions, Guarded, Job, JobState, Outcome};
+use onceover_backend::saved::{CopyStore, named_job, with_store};
+use onceover_backend::{AddRequest, BoxFuture, Guarded, Job, JobState, Outcome};
 use onceover_backend_bunqueue::Push;
-use onceover_broker::BrokerHandle;
-use onceover_broker::load::run::RunSaver;
-use onceover_engine::model::ids::JobId;
+use onceover_broker::load::run::{RunConnection, RunSaver};
+use onceover_broker::{BrokerHandle, CoreView};
+use onceover_engine::api::rejection::Rejection;
+use onceover_engine::model::job::{Job as EngineJob, StoredState};
 use onceover_engine::model::job_spec::Add;
+use onceover_views::text::words::backend_state;
 use serde_json::Value;
 use std::io;
 use std::sync::Arc;
+
+/// How often an add is tried while other clients keep changing the work that it would delete.
+const ATTEMPTS_MAX: u32 = 100;
 
 /// Where the copies go.
 pub struct AddSaver {
@@ -35,73 +41,86 @@ impl SavingAdd {
         Ok(SavingAdd { saver, add: Push::from(&request).decode()?, request })
     }
 
-    /// Awaits `send`, which must send this add. Returns its response, and a warning if the add deleted a job that has no copy.
-    pub async fn send<T, E>(
+    /// Calls `send`, which must send this add with the given `mayDelete`. Returns the response, and a warning if the add deleted a job
+    /// that has no copy.
+    pub async fn send<'a, T, E>(
         &self,
-        send: BoxFuture<'_, Result<T, E>>,
+        send: impl Fn(Option<Vec<String>>) -> BoxFuture<'a, Result<T, E>>,
         to_json: fn(&T) -> Value,
     ) -> Result<(T, Option<String>), E> {
         let AddSaver { broker, backend, archive, replacing } = &self.saver;
         let add = broker.apply_rule(self.add.clone());
-        if !(add.spec.dedup.replace || add.spec.dedup.keep_last || add.custom_id.is_some()) {
-            return Ok((send.await?, None));
+        let repeats = add.spec.rare.as_ref().is_some_and(|rare| rare.repeat.is_some());
+        let can_delete = add.spec.dedup.replace || add.spec.dedup.keep_last || add.custom_id.is_some() || repeats;
+        if !can_delete || archive.retention().is_none() {
+            return Ok((send(None).await?, None));
         }
         let _replacing = replacing.lock().await;
-        // An add that cannot be planned will be rejected, and its response says why.
-        let predicted: Vec<Job> = match backend.plan_request(&self.request, &AddEdits::default()).await {
-            Ok(plan) => plan.deletions().collect(),
-            Err(_) => Vec::new(),
-        };
-        let mut jobs = Vec::new();
-        for job in &predicted {
-            if !is_identical(broker, job, add.clone()).await {
-                jobs.push(job.clone());
+        let mut attempts = 0;
+        loop {
+            attempts += 1;
+            let add = broker.apply_rule(self.add.clone());
+            // If the broker has stopped, the response says so.
+            let (mut jobs, versions) = read_core(broker, move |core| deletions(core, &add)).await.unwrap_or_default();
+            let saved = with_store(archive.clone(), backend.save_before_command(&mut jobs)).await;
+            let response = send(Some(versions)).await?;
+            let json = to_json(&response);
+            let outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome(job, &json)).collect();
+            match saved {
+                Ok(saved) => saved.settle(Ok(&outcomes[..])),
+                Err(error) => return Ok((response, Some(error.message))),
+            }
+            if attempts == ATTEMPTS_MAX || json["error"] != Rejection::UnexpectedDeletion.to_string().as_str() {
+                return Ok((response, unsaved_warning(&archive.receipt())));
             }
         }
-        let saved = with_store(archive.clone(), backend.save_before_command(&mut jobs)).await;
-        let response = send.await?;
-        let json = to_json(&response);
-        let outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome(job, &json)).collect();
-        match saved {
-            Ok(saved) => saved.settle(Ok(&outcomes[..])),
-            Err(error) => return Ok((response, Some(error.message))),
-        }
-        let warning = match json["replaced"].as_str() {
-            Some(id) if predicted.iter().all(|job| job.id != id) => {
-                Some(format!("No copy was saved of job {id}, which took the key just before the add replaced it."))
-            }
-            _ => unsaved_warning(&archive.receipt()),
-        };
-        Ok((response, warning))
     }
 }
 
 impl RunSaver for SavingAdd {
     fn save_and_send<'a>(
         &'a self,
-        send: BoxFuture<'a, io::Result<Value>>,
+        command: &'a [u8],
+        connection: &'a RunConnection,
     ) -> BoxFuture<'a, io::Result<(Value, Option<String>)>> {
+        let send = move |may_delete: Option<Vec<String>>| -> BoxFuture<'a, io::Result<Value>> {
+            let Some(versions) = may_delete else { return Box::pin(connection.call(command)) };
+            let mut push = Push::from(&self.request);
+            push.fields["mayDelete"] = versions.into();
+            Box::pin(async move { connection.call(&push.encode()).await })
+        };
         Box::pin(self.send(send, Value::clone))
     }
 }
 
-/// Returns whether the add has the payload and options of the work that it replaces. A run would otherwise fill the file with copies of
-/// its own adds.
-async fn is_identical(broker: &BrokerHandle, replaced: &Job, add: Add) -> bool {
-    let id = JobId::parse(&replaced.id);
-    let is_deferred_add = replaced.state == JobState::Gone;
-    let compared = read_core(broker, move |core| {
-        let job = core.engine.job_by_id(&id)?;
-        if let Some(deferred) = job.rare().and_then(|rare| rare.deferred_add.as_deref()) {
-            return Some(is_deferred_add && *deferred == add);
+/// Returns the [`Deletions`](onceover_backend::Deletions) of an add that need copies, and the versions of all of them.
+fn deletions(core: &CoreView<'_>, add: &Add) -> (Vec<Job>, Vec<String>) {
+    let mut rows = Vec::new();
+    let mut versions = Vec::new();
+    for job in core.engine.deleted_by(core.now, add) {
+        versions.push(job.work_version(core.now));
+        if is_identical(core, job, add) {
+            continue;
         }
-        let has_not_run = job.is_live() && job.attempts == 0;
-        Some(has_not_run && !job.has_custom_id && job.spec == add.spec && core.payload_of(job).ok()? == add.data)
-    });
-    matches!(compared.await, Ok(Some(true)))
+        let state = (job.state != StoredState::Active).then(|| job.state_name(core.now));
+        let mut row = named_job(&local_key::queue(&job.spec.queue), &job.id.to_string(), backend_state(state));
+        row.links.has_deferred_add = job.has_deferred_add();
+        rows.push(row);
+    }
+    (rows, versions)
 }
 
-/// Reads from an add's response whether one of its [`Deletions`] has happened.
+/// Returns whether the add has the payload and options of the work that it replaces. A run would otherwise fill the file with copies of
+/// its own adds.
+fn is_identical(core: &CoreView<'_>, job: &EngineJob, add: &Add) -> bool {
+    if let Some(deferred) = job.rare().and_then(|rare| rare.deferred_add.as_deref()) {
+        return job.state == StoredState::Active && deferred == add;
+    }
+    let has_not_run = job.is_live() && job.attempts == 0;
+    has_not_run && !job.has_custom_id && job.spec == add.spec && core.payload_of(job).is_ok_and(|data| data == add.data)
+}
+
+/// Reads from an add's response whether one of its [`deletions`] has happened.
 fn outcome(job: &Job, response: &Value) -> Outcome {
     let is_deleted = match job.state {
         JobState::Gone => response["duplicate"] == "keepLast",

@@ -27,6 +27,14 @@ pub async fn payload_sizes(broker: &BrokerHandle, jobs: &[Job]) -> Result<Vec<Re
     .await
 }
 
+pub async fn work_versions(broker: &BrokerHandle, jobs: &[Job]) -> Result<Vec<String>> {
+    let ids = ids(jobs);
+    read(broker, move |core| {
+        ids.iter().filter_map(|id| Some(core.engine.job_by_id(id)?.work_version(core.now))).collect()
+    })
+    .await
+}
+
 pub async fn read_jobs(broker: &BrokerHandle, jobs: &[Job]) -> Result<Vec<CopyRead>> {
     let ids = ids(jobs);
     read(broker, move |core| {

@@ -245,7 +245,11 @@ impl Writer for CoreBackend {
         requests::prepare(&self.0, base, edits).await
     }
 
-    async fn add(&self, request: &AddRequest) -> Result<AddResult> {
+    async fn work_versions(&self, jobs: &[Job]) -> Result<Option<Vec<String>>> {
+        copies::work_versions(&self.0, jobs).await.map(Some)
+    }
+
+    async fn add(&self, request: &AddRequest) -> Result<Option<AddResult>> {
         requests::send(&self.0, request).await
     }
 

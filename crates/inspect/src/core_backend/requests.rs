@@ -13,6 +13,7 @@ use onceover_broker::add_log::AddEntry;
 use onceover_broker::{BrokerHandle, CallResponse, CoreView};
 use onceover_engine::api::command::{Command, FlowCommand, ScheduleCommand};
 use onceover_engine::api::effects::AddRecord;
+use onceover_engine::api::rejection::Rejection;
 use onceover_engine::api::reply::{Reply, ScheduleReply};
 use onceover_engine::model::job_spec::Add;
 use onceover_engine::model::key::{DecisionCode, Outcome};
@@ -94,10 +95,15 @@ pub async fn prepare(broker: &BrokerHandle, base: &AddRequest, edits: &AddEdits)
     }
 }
 
-pub async fn send(broker: &BrokerHandle, request: &AddRequest) -> Result<AddResult> {
+pub async fn send(broker: &BrokerHandle, request: &AddRequest) -> Result<Option<AddResult>> {
+    let may_delete = request.may_delete.clone();
     let command = match request.schedule.as_deref() {
-        Some(name) => Command::Schedule(ScheduleCommand::RunNow { name: name.into() }),
-        None => Command::Push { add: Push::from(request).decode()?, replay_of: request.seq },
+        Some(name) => Command::Schedule(ScheduleCommand::RunNow { name: name.into(), may_delete }),
+        None => {
+            let mut add = Push::from(request).decode()?;
+            add.set_may_delete(may_delete);
+            Command::Push { add, replay_of: request.seq }
+        }
     };
     if request.is_exclusive && request.seq.is_some_and(|seq| !broker.claim_replay(seq)) {
         return Err(failure(ALREADY_RECOVERED.to_owned()));
@@ -106,11 +112,12 @@ pub async fn send(broker: &BrokerHandle, request: &AddRequest) -> Result<AddResu
     let reply = reply.map_err(write_error)?;
     let logged = read(broker, move |core| Some((add_seq?, core.add_log.get(add_seq?)?.decided()?.clone()))).await?;
     match (logged, reply) {
-        (Some((seq, record)), _) => result(seq, &record),
+        (_, Reply::Rejected(Rejection::UnexpectedDeletion)) => Ok(None),
+        (Some((seq, record)), _) => result(seq, &record).map(Some),
         (None, Reply::Schedule(ScheduleReply::One(schedule))) => match schedule.last {
             Some(LastRun { outcome, job: Some(job), .. }) => {
                 let decision = if outcome == RunOutcome::Added { Decision::Created } else { Decision::ExistingKey };
-                Ok(AddResult::new(decision, job.to_string()))
+                Ok(Some(AddResult::new(decision, job.to_string())))
             }
             _ => Err(Error::new(ErrorKind::InvalidInput, "The add was rejected. See the add log for the reason.")),
         },
@@ -141,7 +148,12 @@ fn result(seq: u64, record: &AddRecord) -> Result<AddResult> {
     if let Some(rounded) = record.add.rounded() {
         text += &format!(" {}", notes::rounded(rounded));
     }
-    Ok(AddResult { decision, job: job.map(ToString::to_string).unwrap_or_default(), logged: Some((seq, text)) })
+    Ok(AddResult {
+        decision,
+        job: job.map(ToString::to_string).unwrap_or_default(),
+        logged: Some((seq, text)),
+        replaced: None,
+    })
 }
 
 pub async fn send_flow(broker: &BrokerHandle, adds: &[OriginalAdd], is_dry_run: bool) -> Result<Vec<AddResult>> {

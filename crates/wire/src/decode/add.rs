@@ -51,7 +51,13 @@ const PLAIN: SlotSet = SlotSet::of(&[
 ]);
 
 pub fn push(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
-    let add = names::queue_text(fields).and_then(|queue| add(fields, queue, "jobId", &unknown::PUSH, ctx));
+    let add = names::queue_text(fields).and_then(|queue| {
+        let mut add = add(fields, queue, "jobId", &unknown::PUSH, ctx)?;
+        if fields.non_nil("mayDelete").is_some() {
+            add.set_may_delete(Some(fields.texts("mayDelete")?.into_iter().map(str::to_owned).collect()));
+        }
+        Ok(add)
+    });
     // The broker acts on `replayOnce` before the command reaches the engine.
     match (add, fields.flag("replayOnce").and_then(|_| fields.integer(&n::REPLAY_OF))) {
         (Ok(add), Ok(original)) => engine(Command::Push { add, replay_of: original.map(i64::unsigned_abs) }),

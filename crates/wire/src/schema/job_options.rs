@@ -4,8 +4,10 @@ use super::numbers as n;
 use super::{Field, Kind, field, flag, id, number, queue, text};
 use std::sync::LazyLock;
 
-pub static PUSH: LazyLock<Vec<Field>> =
-    LazyLock::new(|| [vec![queue(), number(n::REPLAY_OF), flag("replayOnce")], job(), identity()].concat());
+pub static PUSH: LazyLock<Vec<Field>> = LazyLock::new(|| {
+    let own = vec![queue(), number(n::REPLAY_OF), flag("replayOnce"), field("mayDelete", Kind::Text.list())];
+    [own, job(), identity()].concat()
+});
 
 /// An entry of `PUSHB`. Clients send its ID as `customId`.
 pub static BATCH_JOB: LazyLock<Vec<Field>> = LazyLock::new(|| [job(), vec![id("customId")], identity()].concat());

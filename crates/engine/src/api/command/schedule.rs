@@ -26,6 +26,8 @@ pub enum ScheduleCommand {
     RunNow {
         /// The schedule's name.
         name: Arc<str>,
+        /// See [`AddNotes::may_delete`](crate::model::add_notes::AddNotes::may_delete).
+        may_delete: Option<Vec<String>>,
     },
 }
 

@@ -1,0 +1,44 @@
+//! Lets the sender of an add name the work that the add may delete, so that the sender can save that work first.
+
+use crate::api::rejection::Rejection;
+use crate::model::job::{Job, StoredState};
+use crate::model::job_spec::Add;
+use crate::rules::plan::Action;
+use crate::state::Engine;
+use crate::time::Timestamp;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+impl Job {
+    /// Identifies the job, its [version](Job::version) and the content of its deferred add.
+    pub fn work_version(&self, now: Timestamp) -> String {
+        let mut hasher = DefaultHasher::new();
+        self.version(now).hash(&mut hasher);
+        if let Some(deferred) = self.rare().and_then(|rare| rare.deferred_add.as_deref()) {
+            (&*deferred.spec.name, deferred.data.as_deref()).hash(&mut hasher);
+        }
+        format!("{:x}-{:x}", self.generation.0, hasher.finish())
+    }
+}
+
+impl Engine {
+    /// Returns the unfinished and failed jobs that an add would delete now. An active job loses only its deferred add.
+    pub fn deleted_by(&self, now: Timestamp, add: &Add) -> Vec<&Job> {
+        let generations = match self.plan(now, add).map(|plan| plan.action) {
+            Ok(Action::Create { replaced, retired }) => [replaced, retired],
+            Ok(Action::Defer { owner, .. }) if self.job(owner).has_deferred_add() => [Some(owner), None],
+            _ => return Vec::new(),
+        };
+        let jobs = generations.into_iter().flatten().map(|generation| self.job(generation));
+        jobs.filter(|job| job.state != StoredState::Completed).collect()
+    }
+
+    /// Fails if the add would delete work whose [`Job::work_version`] is not in `may_delete`.
+    pub(crate) fn check_deletions(&self, now: Timestamp, add: &Add, may_delete: &[String]) -> Result<(), Rejection> {
+        for job in self.deleted_by(now, add) {
+            if !may_delete.contains(&job.work_version(now)) {
+                return Err(Rejection::UnexpectedDeletion);
+            }
+        }
+        Ok(())
+    }
+}
