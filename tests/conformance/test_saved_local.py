@@ -28,8 +28,8 @@ def push(wire, value, **options):
 def saved(broker):
     """Returns the payloads of the copies, which must all be confirmed."""
     with contextlib.closing(sqlite3.connect(broker.activity_env["ONCEOVER_SAVED_JOBS"], timeout=60)) as database:
-        rows = database.execute("SELECT status, data FROM jobs ORDER BY number").fetchall()
-    assert {status for status, _ in rows} == {"removed"}
+        rows = database.execute("SELECT status, data FROM jobs LEFT JOIN unconfirmed ON number BETWEEN low AND high ORDER BY number").fetchall()
+    assert {status for status, _ in rows} == {None}
     return [json.loads(data)["v"] for _, data in rows]
 
 

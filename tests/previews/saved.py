@@ -20,7 +20,8 @@ class SavedCopies:
             return database.execute(query, values).fetchall()
 
     def faults(self, world, payloads, after):
-        rows = self._query("SELECT id, state, data, status FROM jobs WHERE number > ? AND NOT is_deferred", self.last)
+        rows = self._query("SELECT id, state, data, coalesce(status, 'removed') FROM jobs LEFT JOIN unconfirmed ON number BETWEEN low AND high "
+                           "WHERE number > ? AND NOT is_deferred", self.last)
         saved = Counter((job, state == "failed", json.loads(data)["label"], status) for job, state, data, status in rows)
         deleted = Counter((world.ids[label], state == "failed", payloads[label]["label"], "removed")
                           for label, state in world.before.items() if label not in after and state != "completed")

@@ -92,7 +92,7 @@ impl Guarded {
     pub async fn purge(&self, plan: Plan<PurgeQueue>) -> Result<Purged> {
         let capability = Capability::Administer;
         let PurgeQueue { queue, purge, jobs, schedules, kept } = self.open(plan, capability).await?;
-        let outcomes = self.write(capability, &jobs, |batch| self.purge_batch(&queue, purge, batch)).await?;
+        let outcomes = self.purge_listed(&queue, purge, &jobs).await?;
         let (mut jobs, mut deleted) = (Cleaned { kept, ..Cleaned::of_outcomes(&outcomes) }, 0);
         if matches!(purge, Purge::Clean(_) | Purge::Drain) || jobs.error.is_some() {
             return Ok(Purged { jobs, schedules: 0, is_queue_deleted: false });

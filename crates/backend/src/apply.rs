@@ -179,7 +179,8 @@ impl Guarded {
     ) -> Result<Vec<Outcome>> {
         self.check_write(capability)?;
         let mut outcomes = Vec::with_capacity(items.len());
-        let size = if capability == Capability::Administer { self.removal_batch_size() } else { BATCH_SIZE };
+        let is_engine_purge = capability == Capability::Administer && self.is_local_engine();
+        let size = if is_engine_purge { crate::budget::ENGINE_PURGE_SIZE } else { BATCH_SIZE };
         for batch in items.chunks(size) {
             let error = match self.write_one(capability, async { apply(batch).await }).await {
                 Ok(results) if results.len() == batch.len() => {

@@ -17,8 +17,10 @@ pub const PREVIEW_BYTES: usize = 1024;
 pub const PAGE_BYTES_MAX: usize = 2 * ROUND_TRIP_BYTES;
 /// Keys or jobs that a backend is asked to change in one call.
 pub const BATCH_SIZE: usize = 100;
-/// The jobs that the local engine removes in one turn, as for a client's command. Their copies share one disk sync.
-pub(crate) const ENGINE_BATCH_SIZE: usize = 1_000;
+/// The jobs that the local engine removes in one turn, as for a client's command.
+pub const ENGINE_BATCH_SIZE: usize = 1_000;
+/// The jobs of a purge on the local engine whose copies share one disk sync.
+pub(crate) const ENGINE_PURGE_SIZE: usize = 4 * ENGINE_BATCH_SIZE;
 
 /// Time for one round trip to Redis. Our commands take under a millisecond, but may wait behind other clients or a slow tunnel.
 pub const REDIS_TIMEOUT: Duration = Duration::from_secs(10);

@@ -1,43 +1,16 @@
 //! The only calls of the [`Writer`](crate::Writer) methods that can delete work. Each saves copies first, and then records which of
 //! the jobs were really deleted. A copy that cannot be saved does not stop the change.
 
-use crate::deletions::{of_key, of_listed, of_target, with_deferred_add};
-use crate::saved::{CopyRead, CopyStore, Fate, JobCopy, ListOrder, current_store, needs_copy};
+use crate::deletions::{of_key, of_target, with_deferred_add};
+use crate::purge_saver::PurgeSaver;
+use crate::saved::{Fate, ListOrder};
+use crate::saving::Saved;
 use crate::{
-    AddJob, AddResult, Backend, BoxFuture, CleanBatch, Cleaned, Decision, Deletions, Error, ErrorKind, Guarded, Job,
+    AddJob, AddResult, Backend, Capability, CleanBatch, Cleaned, Decision, Deletions, Error, ErrorKind, Guarded, Job,
     JobChange, JobState, Key, ListedJob, Outcome, Purge, QueueName, Result, Target,
 };
 use onceover_engine::model::key::{self, DecisionCode};
 use serde_json::Value;
-use std::sync::Arc;
-
-/// The copies of one batch. Unless they are settled, their next reader asks the server whether the jobs still exist.
-pub struct Saved {
-    store: Option<Arc<dyn CopyStore>>,
-    /// The index of a deleted job, with the number of its copy or the reason why it has none.
-    copies: Vec<(usize, Result<i64, String>)>,
-}
-
-impl Saved {
-    /// Records the outcome of each job, in the order in which the jobs were given.
-    pub fn settle(self, outcomes: Result<&[Outcome], &Error>) {
-        let Some(store) = self.store else { return };
-        let fate = |index: usize| match outcomes.map(|outcomes| outcomes.get(index)) {
-            Ok(Some(Outcome::Applied)) => Fate::Removed,
-            Ok(Some(Outcome::Unknown(_)) | None) | Err(Error { kind: ErrorKind::Unconfirmed, .. }) => Fate::Unknown,
-            Ok(Some(_)) | Err(_) => Fate::Kept,
-        };
-        store.settle(self.copies.into_iter().map(|(index, copy)| (copy, fate(index))).collect());
-        let applied = outcomes.unwrap_or_default().iter().filter(|outcome| **outcome == Outcome::Applied);
-        store.record_progress(applied.count() as u64);
-    }
-
-    /// Settles jobs that share one outcome.
-    fn settle_together(self, jobs: usize, outcome: Result<Outcome>) -> Result<Outcome> {
-        self.settle(outcome.clone().map(|outcome| vec![outcome; jobs]).as_deref());
-        outcome
-    }
-}
 
 impl Guarded {
     /// Saves the jobs that a command will delete as a side effect. The caller sends the command, and then settles the copies.
@@ -45,71 +18,8 @@ impl Guarded {
         self.save(jobs, ListOrder::Unknown).await
     }
 
-    /// Saves the [`Deletions`] in `jobs`, and gives each job the digest of its copy, so that a later edit makes it stale. Fails if the
-    /// server does not respond.
-    fn save<'a>(&'a self, jobs: &'a mut [Job], order: ListOrder) -> BoxFuture<'a, Result<Saved>> {
-        Box::pin(async move {
-            let mut saved = Saved { store: current_store().ok(), copies: Vec::new() };
-            if !jobs.iter().any(|job| needs_copy(job.state) || job.links.has_deferred_add) {
-                return Ok(saved);
-            }
-            if current_store()?.retention().is_some()
-                && let Err(error) = self.save_into(&mut saved, jobs, order).await
-            {
-                saved.settle(Err(&error));
-                return Err(error);
-            }
-            Ok(saved)
-        })
-    }
-
-    async fn save_into(&self, saved: &mut Saved, jobs: &mut [Job], order: ListOrder) -> Result<()> {
-        let now = self.now().await?;
-        let mut unread: Vec<usize> = (0..jobs.len()).filter(|index| needs_copy(jobs[*index].state)).collect();
-        while !unread.is_empty() {
-            let batch: Vec<Job> =
-                unread.iter().take(self.removal_batch_size()).map(|index| jobs[*index].clone()).collect();
-            let reads = self.read(self.backend.read_copies(&batch)).await;
-            let reads = reads.unwrap_or_else(|error| vec![Err(error); batch.len()]);
-            let reads: Vec<(usize, CopyRead)> = unread.drain(..reads.len()).zip(reads).collect();
-            for (index, read) in &reads {
-                if let Ok(Some(copy)) = read {
-                    let digest = &mut jobs[*index].truncated_digest;
-                    *digest = digest.take().or_else(|| copy.digest.clone());
-                }
-            }
-            self.store_copies(saved, reads, order, now)?;
-        }
-        for (index, job) in jobs.iter().enumerate() {
-            if job.links.has_deferred_add {
-                let read = self.read(self.backend.read_deferred_add(job)).await;
-                self.store_copies(saved, vec![(index, read)], ListOrder::Unknown, now)?;
-            }
-        }
-        Ok(())
-    }
-
-    fn store_copies(&self, saved: &mut Saved, reads: Vec<(usize, CopyRead)>, order: ListOrder, now: i64) -> Result<()> {
-        let mut indexes = Vec::with_capacity(reads.len());
-        let mut copies: Vec<JobCopy> = Vec::with_capacity(reads.len());
-        for (index, read) in reads {
-            match read {
-                Ok(Some(mut copy)) => {
-                    copy.job.queue = self.saved_name(&copy.job.queue);
-                    indexes.push(index);
-                    copies.push(copy);
-                }
-                Ok(None) => saved.copies.push((index, Err("The server no longer had the payload.".to_owned()))),
-                Err(error) if matches!(error.kind, ErrorKind::Unreachable | ErrorKind::ServerChanged) => {
-                    return Err(error);
-                }
-                Err(error) => saved.copies.push((index, Err(error.message))),
-            }
-        }
-        // Only Redis lists jobs in the order in which they run.
-        let order = if self.system().is_on_redis() { order } else { ListOrder::Unknown };
-        saved.copies.extend(indexes.into_iter().zip(current_store()?.save(&copies, order, now)));
-        Ok(())
+    async fn save(&self, jobs: &mut [Job], order: ListOrder) -> Result<Saved> {
+        Ok(self.read_batch(jobs, order).await?.commit())
     }
 
     pub(crate) async fn change_batch(
@@ -140,20 +50,25 @@ impl Guarded {
         cleaned
     }
 
-    pub(crate) async fn purge_batch(
+    pub(crate) async fn purge_listed(
         &self,
         queue: &QueueName,
         purge: Purge,
-        batch: &[ListedJob],
+        jobs: &[ListedJob],
     ) -> Result<Vec<Outcome>> {
-        // Clearing the whole database promises to delete its jobs permanently.
-        if purge == Purge::Erase {
-            return self.backend.purge_jobs(queue, purge, batch).await;
-        }
-        let mut jobs: Vec<Job> = batch.iter().map(|job| of_listed(queue, job)).collect();
-        let saved = self.save(&mut jobs, ListOrder::NextLast).await?;
-        let outcomes = self.backend.purge_jobs(queue, purge, batch).await;
-        saved.settle(outcomes.as_deref());
+        let saver = &PurgeSaver::new(self, queue, jobs);
+        let outcomes = self.write(Capability::Administer, jobs, |batch| async move {
+            // Clearing the whole database promises to delete its jobs permanently.
+            if purge == Purge::Erase {
+                return self.backend.purge_jobs(queue, purge, batch).await;
+            }
+            let saved = saver.save(batch).await?;
+            let outcomes = self.backend.purge_jobs(queue, purge, batch).await;
+            saver.settle(saved, outcomes.clone());
+            outcomes
+        });
+        let outcomes = outcomes.await;
+        saver.finish().await;
         outcomes
     }
 

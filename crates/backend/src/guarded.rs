@@ -75,11 +75,11 @@ impl Guarded {
 
     /// Returns how many jobs are saved or purged at a time.
     pub(crate) fn removal_batch_size(&self) -> usize {
-        if self.is_in_process && !self.system().is_on_redis() {
-            crate::budget::ENGINE_BATCH_SIZE
-        } else {
-            crate::budget::BATCH_SIZE
-        }
+        if self.is_local_engine() { crate::budget::ENGINE_BATCH_SIZE } else { crate::budget::BATCH_SIZE }
+    }
+
+    pub(crate) fn is_local_engine(&self) -> bool {
+        self.is_in_process && !self.system().is_on_redis()
     }
 
     /// Returns another handle to the same backend, which is read-only until it gets write access of its own.

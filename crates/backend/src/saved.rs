@@ -1,8 +1,7 @@
 //! The copies that are saved before a job is deleted (docs/removed-jobs.md).
 
-pub use crate::delete::Saved;
+pub use crate::saving::Saved;
 
-use crate::budget::BATCH_SIZE;
 use crate::{
     AddRequest, Backend, BoxFuture, Content, Error, ErrorKind, Guarded, Job, JobState, Key, QueueIdentity, QueueName,
     QueueSystem, Result, format_bytes,
@@ -210,8 +209,8 @@ impl Guarded {
         self
     }
 
-    pub(crate) fn saved_name(&self, queue: &QueueName) -> QueueName {
-        let Some(system) = self.local_system else { return queue.clone() };
+    pub(crate) fn saved_name(&self, queue: QueueName) -> QueueName {
+        let Some(system) = self.local_system else { return queue };
         QueueName { prefix: None, name: system.local_id(queue.id()).into_owned() }
     }
 
@@ -230,7 +229,7 @@ impl Guarded {
             // A MessagePack payload is also stored as text.
             let forms = if self.system().is_on_redis() { 1 } else { 2 };
             loop {
-                let mut jobs: Vec<Job> = deletions.by_ref().take(BATCH_SIZE).collect();
+                let mut jobs: Vec<Job> = deletions.by_ref().take(self.removal_batch_size()).collect();
                 if jobs.is_empty() {
                     return forecast;
                 }

@@ -1,7 +1,7 @@
 //! Saves the copies of one change, and remembers what it has saved.
 
 use super::database::Fallible;
-use super::{SavedJobs, ServerKey};
+use super::{SavedJobs, ServerKey, unconfirmed};
 use crate::change::{quoted, shortened};
 use onceover_backend::saved::{CopyStore, Fate, JobCopy, ListOrder};
 use onceover_backend::{Content, JobState, Key, QueueName};
@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use rusqlite::{Connection, OptionalExtension, ToSql, TransactionBehavior, params};
 use serde::{Deserialize, Serialize};
 use std::hash::{BuildHasher, RandomState};
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -17,11 +17,12 @@ use std::sync::{Arc, OnceLock};
 const RELEASED_KEYS_MAX: usize = 20;
 const NAME_CHARS_MAX: usize = 200;
 
-const INSERT: &str = "INSERT INTO jobs (status, queue, change, saved_at, removed_at, position, rank, id, state, is_deferred, tie, attempts,
+/// An error ends the whole transaction, so `OR FAIL` spares SQLite a journal for each statement.
+const INSERT: &str = "INSERT OR FAIL INTO jobs (queue, change, saved_at, removed_at, position, rank, id, state, is_deferred, tie, attempts,
   priority, added_at, runs_at, started_at, finished_at, key, name, options, error, data, packed)
   VALUES ";
 /// All rows of a statement share its first four parameters.
-const ROW: &str = "('sent', ?1, ?2, ?3, ?4, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+const ROW: &str = "(?1, ?2, ?3, ?4, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
 /// A statement for each row would take twice as long.
 const ROWS_PER_INSERT: usize = 50;
 
@@ -122,6 +123,9 @@ impl Archive {
                 rest = &rest[fitting.max(1)..];
             }
         }
+        if let (Some(low), Some(high)) = (numbers.iter().flatten().next(), numbers.iter().flatten().next_back()) {
+            unconfirmed::set_status(&transaction, *low..=*high, "sent")?;
+        }
         transaction.commit()?;
         // An outcome that is lost is checked on the server.
         connection.pragma_update(None, "synchronous", "NORMAL")?;
@@ -194,7 +198,7 @@ impl Archive {
 /// Returns the values by which a change's copies are sorted before they are added again. `sequence` counts them as they are saved.
 fn replay_order(copy: &JobCopy, order: ListOrder, sequence: i64) -> (i64, i64) {
     match (copy.job.state, order) {
-        (JobState::Waiting, ListOrder::NextFirst | ListOrder::NextLast) => {
+        (JobState::Waiting, ListOrder::NextFirst | ListOrder::NextLast) if !copy.is_deferred_add => {
             // A `lifo` job goes to the front, so the one that runs next is added last.
             let is_reversed = copy.is_lifo != (order == ListOrder::NextLast);
             (0, if is_reversed { -sequence } else { sequence })
@@ -204,12 +208,17 @@ fn replay_order(copy: &JobCopy, order: ListOrder, sequence: i64) -> (i64, i64) {
     }
 }
 
-/// Applies an `UPDATE` or `DELETE` to the copies with these numbers, which are mostly consecutive.
-fn change_rows(connection: &mut Connection, change: &str, numbers: &[i64]) -> Fallible<()> {
-    let statement = format!("{change} WHERE number BETWEEN ? AND ?");
+fn ranges(numbers: &[i64]) -> impl Iterator<Item = RangeInclusive<i64>> {
+    numbers.chunk_by(|a, b| a + 1 == *b).map(|run| run[0]..=run[run.len() - 1])
+}
+
+fn record_fates(connection: &mut Connection, removed: &[i64], kept: &[i64]) -> Fallible<()> {
     let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-    for range in numbers.chunk_by(|a, b| a + 1 == *b) {
-        transaction.prepare_cached(&statement)?.execute((range.first(), range.last()))?;
+    for range in ranges(removed) {
+        unconfirmed::clear(&transaction, range)?;
+    }
+    for range in ranges(kept) {
+        unconfirmed::discard(&transaction, range)?;
     }
     Ok(transaction.commit()?)
 }
@@ -252,11 +261,9 @@ impl CopyStore for Archive {
                 }
             }
         }
-        for (change, numbers) in [("UPDATE jobs SET status = 'removed'", removed), ("DELETE FROM jobs", kept)] {
-            if !numbers.is_empty() {
-                // After an error, the copies stay unsettled, and the next reader checks them on the server.
-                let _ = self.store.write(|connection| change_rows(connection, change, &numbers));
-            }
+        if !removed.is_empty() || !kept.is_empty() {
+            // After an error, the copies stay unsettled, and the next reader checks them on the server.
+            let _ = self.store.write(|connection| record_fates(connection, &removed, &kept));
         }
     }
 

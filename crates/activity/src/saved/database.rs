@@ -29,9 +29,8 @@ const SCHEMA: &str = "
 CREATE TABLE IF NOT EXISTS queues (
   number INTEGER PRIMARY KEY AUTOINCREMENT, address TEXT NOT NULL, db INTEGER NOT NULL, ids TEXT NOT NULL, prefix TEXT, name TEXT NOT NULL
 );
--- status: 'sent' until the outcome is known, then 'removed'. Without an outcome, the server is checked: 'present' or 'absent'.
 CREATE TABLE IF NOT EXISTS jobs (
-  number INTEGER PRIMARY KEY AUTOINCREMENT, queue INTEGER NOT NULL, change TEXT NOT NULL, status TEXT NOT NULL, saved_at INTEGER NOT NULL,
+  number INTEGER PRIMARY KEY AUTOINCREMENT, queue INTEGER NOT NULL, change TEXT NOT NULL, saved_at INTEGER NOT NULL,
   removed_at INTEGER NOT NULL, position INTEGER NOT NULL, rank INTEGER NOT NULL, replays INTEGER NOT NULL DEFAULT 0, replayed_as TEXT,
   id TEXT NOT NULL, state TEXT NOT NULL, is_deferred INTEGER NOT NULL, tie TEXT, attempts INTEGER, priority INTEGER, added_at INTEGER,
   runs_at INTEGER, started_at INTEGER, finished_at INTEGER, key TEXT, name TEXT NOT NULL, options TEXT NOT NULL, error TEXT,
@@ -39,7 +38,8 @@ CREATE TABLE IF NOT EXISTS jobs (
 );
 CREATE INDEX IF NOT EXISTS jobs_by_id ON jobs (queue, id);
 CREATE INDEX IF NOT EXISTS jobs_by_age ON jobs (saved_at);
-CREATE INDEX IF NOT EXISTS jobs_unsettled ON jobs (number) WHERE status IN ('sent', 'present');
+-- The ranges of jobs.number whose removal has no known outcome. status: 'sent' until the server is checked, then 'present' or 'absent'.
+CREATE TABLE IF NOT EXISTS unconfirmed (low INTEGER PRIMARY KEY, high INTEGER NOT NULL, status TEXT NOT NULL);
 ";
 
 pub(super) type Fallible<T> = Result<T, Box<dyn std::error::Error>>;
@@ -258,6 +258,10 @@ pub(super) fn erase(connection: &Connection, condition: &str) -> Fallible<u64> {
         erased += deleted as u64;
     }
     connection.execute("DELETE FROM queues WHERE NOT EXISTS (SELECT 1 FROM jobs WHERE queue = queues.number)", [])?;
+    connection.execute(
+        "DELETE FROM unconfirmed WHERE NOT EXISTS (SELECT 1 FROM jobs WHERE number BETWEEN low AND high)",
+        [],
+    )?;
     if connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get::<_, bool>(0))? {
         return Err("another program is reading the file, so deleted payloads remain in its write-ahead log".into());
     }

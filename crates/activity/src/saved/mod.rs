@@ -4,6 +4,7 @@ mod archive;
 mod database;
 mod rows;
 mod server;
+mod unconfirmed;
 
 pub use archive::{Archive, Receipt, ReleasedKey};
 pub use database::{SavedJobs, VARIABLE};

@@ -1,17 +1,18 @@
 //! Reads, marks and erases a server's copies. Errors are complete sentences.
 
 use super::database::{self, Fallible};
+use super::unconfirmed::{self, STATUS};
 use super::{Archive, ServerKey};
 use onceover_backend::budget::{CALL_TIMEOUT, ROUND_TRIP_BYTES};
 use onceover_backend::saved::{CopyFacts, JobCopy};
 use onceover_backend::{Content, Job, JobState, QueueName};
-use rusqlite::{OptionalExtension, Row};
+use rusqlite::{OptionalExtension, Row, TransactionBehavior};
 use std::collections::HashSet;
 
 const PAGE_ROWS_MAX: usize = 200;
 const UNSETTLED: &str = "status IN ('sent', 'present')";
-const COLUMNS: &str =
-    "number, queue, change, status, replays, replayed_as, id, name, state, key, attempts, priority, added_at, runs_at,
+/// The columns after the number, queue, change and status.
+const COLUMNS: &str = "replays, replayed_as, id, name, state, key, attempts, priority, added_at, runs_at,
   started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred";
 
 /// A queue that has copies. It appears once for each address and start of its server.
@@ -148,20 +149,35 @@ impl Archive {
     pub fn page(&self, selection: &Selection, before: i64) -> Result<Vec<SavedJob>, String> {
         // With the index, SQLite would sort the whole queue for each page.
         let table = if selection.id.is_some() { "jobs" } else { "jobs NOT INDEXED" };
-        self.read_page(selection, &format!("{table} WHERE status != 'present'"), before)
+        self.read_page(
+            selection,
+            &format!("{table} WHERE number < ?1 AND {STATUS} != 'present'"),
+            "number DESC",
+            before,
+        )
     }
 
     /// Works like [`Archive::page`], for the copies whose removal has no known outcome.
     pub fn unsettled(&self, selection: &Selection, before: i64) -> Result<Vec<SavedJob>, String> {
-        self.read_page(selection, &format!("jobs INDEXED BY jobs_unsettled WHERE {UNSETTLED}"), before)
+        // The plus sign makes SQLite end each range at `high`.
+        let source = format!("{} WHERE low < ?1 AND +number < ?1 AND {UNSETTLED}", unconfirmed::JOBS);
+        self.read_page(selection, &source, "low DESC, number DESC", before)
     }
 
-    fn read_page(&self, selection: &Selection, source: &str, before: i64) -> Result<Vec<SavedJob>, String> {
+    fn read_page(
+        &self,
+        selection: &Selection,
+        source: &str,
+        order: &str,
+        before: i64,
+    ) -> Result<Vec<SavedJob>, String> {
         if selection.queues.is_empty() {
             return Ok(Vec::new());
         }
-        let query =
-            format!("SELECT {COLUMNS} FROM {source} AND {} AND number < ? ORDER BY number DESC", selection.condition());
+        let query = format!(
+            "SELECT number, queue, change, {STATUS}, {COLUMNS} FROM {source} AND {} ORDER BY {order}",
+            selection.condition()
+        );
         self.store.read(|connection| {
             let mut statement = connection.prepare(&query)?;
             let mut rows = statement.query([before])?;
@@ -184,10 +200,10 @@ impl Archive {
             return Ok(0);
         }
         let condition = selection.condition();
-        // Both counts usually read only an index.
+        // The first count usually reads only an index.
         let query = format!(
-            "SELECT (SELECT count(*) FROM jobs WHERE {condition}) - count(*) FROM jobs INDEXED BY jobs_unsettled
-             WHERE {UNSETTLED} AND +status = 'present' AND {condition}"
+            "SELECT (SELECT count(*) FROM jobs WHERE {condition}) - count(*) FROM {} WHERE status = 'present' AND {condition}",
+            unconfirmed::JOBS
         );
         self.store.read(|connection| Ok(connection.query_row(&query, [], |row| row.get::<_, i64>(0))?.unsigned_abs()))
     }
@@ -196,7 +212,7 @@ impl Archive {
     pub fn replay_order(&self, selection: &Selection) -> Result<Vec<i64>, String> {
         let condition = selection.condition();
         let query = format!(
-            "SELECT number FROM jobs WHERE status != 'present' AND {condition} ORDER BY position, rank, length(id), id"
+            "SELECT number FROM jobs WHERE {STATUS} != 'present' AND {condition} ORDER BY position, rank, length(id), id"
         );
         self.store.read(|connection| {
             let mut statement = connection.prepare(&query)?;
@@ -230,17 +246,24 @@ impl Archive {
             format!("saved_at < {} - {}", crate::recording::now(), CALL_TIMEOUT.as_millis())
         } else {
             format!(
-                "EXISTS (SELECT 1 FROM jobs AS other WHERE other.queue IN ({}) AND other.id = jobs.id AND other.added_at IS jobs.added_at
-                 AND other.data = jobs.data AND other.status IN ('removed', 'absent') AND (other.replays = 0 OR other.number > jobs.number))",
+                "EXISTS (SELECT 1 FROM jobs WHERE queue IN ({}) AND id = checked.id AND added_at IS checked.added_at AND data = checked.data
+                 AND {STATUS} IN ('removed', 'absent') AND (replays = 0 OR number > checked.number))",
                 same_queue.queue_numbers()
             )
         };
-        let status = if is_present { "present" } else { "absent" };
-        let this = format!("number = {} AND {UNSETTLED}", job.number);
-        let change = format!(
-            "DELETE FROM jobs WHERE {this} AND {is_obsolete}; UPDATE jobs SET status = '{status}' WHERE {this}"
+        let query = format!(
+            "SELECT {is_obsolete} FROM (SELECT *, {STATUS} AS status FROM jobs WHERE number = ?) AS checked WHERE {UNSETTLED}"
         );
-        self.store.read(|connection| Ok(connection.execute_batch(&change)?))
+        let status = if is_present { "present" } else { "absent" };
+        self.store.read(|connection| {
+            let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+            match transaction.query_row(&query, [job.number], |row| row.get(0)).optional()? {
+                Some(true) => unconfirmed::discard(&transaction, job.number..=job.number)?,
+                Some(false) => unconfirmed::set_status(&transaction, job.number..=job.number, status)?,
+                None => {}
+            }
+            Ok(transaction.commit()?)
+        })
     }
 
     /// Counts a replay before it is sent. Returns `false` if another one has been counted since `replays` was read.

@@ -253,10 +253,12 @@ pub async fn send(servers: &Servers, request: &AddRequest) -> Result<Option<AddR
             args.extend(["", "", "0", versions]);
         }
         let response = script::run_add(conn, SCRIPT, &script_keys(keyspace, job.key, &owner), &args, request).await?;
-        if let [Some(decision), Some(job)] = &list(&response).iter().map(text).collect::<Vec<_>>()[..]
-            && decision != "again"
-        {
-            return Ok((decision != "stale").then(|| AddResult::new(Decision::parse(decision), job.clone())));
+        match &list(&response).iter().map(text).collect::<Vec<_>>()[..] {
+            [Some(decision), Some(job)] if decision != "again" => {
+                return Ok(Some(AddResult::new(Decision::parse(decision), job.clone())));
+            }
+            [_, Some(cause)] if cause == "stale" => return Ok(None),
+            _ => {}
         }
     }
     Err(Error::new(ErrorKind::Other, "The job was not added because the key's owner kept changing. Try again."))

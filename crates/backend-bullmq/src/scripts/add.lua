@@ -5,8 +5,8 @@
 --   keepLastIfActive, reschedule ("1" or "0"), expected owner or "", "1" if a key whose owner is gone is free, "1" to
 --   also emit `debounced`, prefix of the queue's job hashes. A flow's job also has its parent's hash or "", its `parent`
 --   field, and "1" if it has children. An optional last argument has the versions of all the work that the add may delete
--- Returns the decision and the job ID. The decision is "again" if the key's owner has changed, and "stale" if the add
--- would delete other work.
+-- Returns the decision and the job ID. The decision is "again", which a broker does not log, if the key's owner has changed.
+-- It is followed by "stale" if the add would delete other work.
 local id, now, delay, priority, ttl = ARGV[1], tonumber(ARGV[5]), tonumber(ARGV[6]), tonumber(ARGV[7]), tonumber(ARGV[10])
 local extend, replace, keep_last, reschedule = ARGV[11] == '1', ARGV[12] == '1', ARGV[13] == '1', ARGV[14] == '1'
 local owner, decision = ARGV[15], 'created'
@@ -99,7 +99,7 @@ local denied = denial(KEYS[4], commands)
 if denied then return denied end
 local action = owner ~= '' and choose_action()
 -- An add whose custom ID is taken deletes nothing.
-if not is_allowed(action) and (id == '' or redis.call('EXISTS', ARGV[18] .. id) == 0) then return {'stale', ''} end
+if not is_allowed(action) and (id == '' or redis.call('EXISTS', ARGV[18] .. id) == 0) then return {'again', 'stale'} end
 -- Every add takes a number in the same script that writes its events, so that the events are in the order of their numbers.
 local number = redis.call('INCR', KEYS[1])
 if not meta[3] then redis.call('HSET', KEYS[4], 'opts.maxLenEvents', 10000) end

@@ -2,8 +2,9 @@
 //! [`AddRequest::may_delete`] is checked just before the add is sent.
 
 use super::keys::owner_id;
-use crate::{Client, Push, parse};
+use crate::{Client, Push, parse, rate_limit};
 use bytes::BytesMut;
+use onceover_backend::budget::Backoff;
 use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind, Job, JobState};
 use onceover_wire::json::write_json;
 use serde_json::{Value, json};
@@ -55,18 +56,26 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
         Some(timestamp) => timestamp,
         None => client.now().await?,
     };
-    let owner = match key {
-        Some(key) => owner_id(client, &request.queue.name, key).await?,
-        None => None,
-    };
-    if !is_id_in_use && !is_allowed(client, request, owner.as_deref()).await? {
-        return Ok(None);
-    }
     let replaces = key.is_some() && dedup["replace"] == true;
-    let (response, last_owner) = if replaces {
-        push_with_owner(client, push).await?
-    } else {
-        (client.push(push).await?.unwrap_or_default(), None)
+    let mut backoff = Backoff::default();
+    let (owner, response, last_owner) = loop {
+        let owner = match key {
+            Some(key) => owner_id(client, &request.queue.name, key).await?,
+            None => None,
+        };
+        if !is_id_in_use && !is_allowed(client, request, owner.as_deref()).await? {
+            return Ok(None);
+        }
+        if !replaces {
+            let Some(response) = client.push(push).await? else { return Ok(None) };
+            break (owner, response, None);
+        }
+        if let Some((response, last_owner)) = push_with_owner(client, push).await? {
+            break (owner, response, last_owner);
+        }
+        if !backoff.wait().await {
+            return Err(rate_limit::error());
+        }
     };
     let id = response["id"].as_str().unwrap_or_default().to_owned();
     // The add has been applied, so a failed read must not become its result.
@@ -89,7 +98,8 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
 }
 
 /// Sends an add, and reads its key's owner in the same write. That reveals a job which has taken the key since the last check.
-async fn push_with_owner(client: &Client, push: &Push) -> Result<(Value, Option<String>), Error> {
+/// Returns `None` if the rate limit refused the add, because the check must be repeated after a wait.
+async fn push_with_owner(client: &Client, push: &Push) -> Result<Option<(Value, Option<String>)>, Error> {
     let connection = client.connection();
     let fields = &push.fields;
     let mut query = BytesMut::new();
@@ -101,12 +111,9 @@ async fn push_with_owner(client: &Client, push: &Push) -> Result<(Value, Option<
         Err(error) if error.kind == ErrorKind::Unreachable => return Err(Error::unconfirmed(&connection.endpoint())),
         responses => responses?,
     };
-    let Some(response) = responses.pop().flatten() else {
-        // Waiting for the rate limit would make the last check worthless.
-        return Err(crate::rate_limit::error());
-    };
+    let Some(response) = responses.pop().flatten() else { return Ok(None) };
     let owner = responses.pop().flatten().and_then(|owner| parse::string(&owner.ok()?["data"]["jobId"]));
-    Ok((response?, owner))
+    Ok(Some((response?, owner)))
 }
 
 async fn is_gone(client: &Client, id: &str) -> bool {

@@ -14,17 +14,32 @@ fn ids(jobs: &[Job]) -> Vec<JobId> {
     jobs.iter().map(|job| JobId::parse(&job.id)).collect()
 }
 
+/// Reads in steps, because a large payload is on the disk, and clients wait while it is loaded.
 pub async fn payload_sizes(broker: &BrokerHandle, jobs: &[Job]) -> Result<Vec<Result<u64>>> {
-    let ids = ids(jobs);
-    read(broker, move |core| {
-        let size = |id: &JobId| {
-            let Some(job) = core.engine.job_by_id(id) else { return Ok(0) };
-            let data = core.payload_of(job).map_err(|error| failure(format!("Cannot read a payload: {error}.")))?;
-            Ok(data.map_or(0, |data| data.len() as u64))
+    let mut sizes = Vec::with_capacity(jobs.len());
+    while sizes.len() < jobs.len() {
+        let ids = ids(&jobs[sizes.len()..]);
+        let step = move |core: &CoreView<'_>| {
+            let mut bytes = 0;
+            for id in &ids {
+                let size = payload_size(core, id);
+                bytes += size.as_ref().unwrap_or(&0);
+                sizes.push(size);
+                if bytes > COPY_BYTES_MAX {
+                    break;
+                }
+            }
+            sizes
         };
-        ids.iter().map(size).collect()
-    })
-    .await
+        sizes = read(broker, step).await?;
+    }
+    Ok(sizes)
+}
+
+fn payload_size(core: &CoreView<'_>, id: &JobId) -> Result<u64> {
+    let Some(job) = core.engine.job_by_id(id) else { return Ok(0) };
+    let data = core.payload_of(job).map_err(|error| failure(format!("Cannot read a payload: {error}.")))?;
+    Ok(data.map_or(0, |data| data.len() as u64))
 }
 
 pub async fn work_versions(broker: &BrokerHandle, jobs: &[Job]) -> Result<Vec<String>> {

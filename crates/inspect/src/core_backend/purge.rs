@@ -2,7 +2,8 @@
 
 use crate::core_backend::jobs::{apply_plan, job_version, links};
 use crate::core_backend::{failure, read, unsupported};
-use onceover_backend::{Consequence, ListedJob, Outcome, Purge, QueueName, Result};
+use onceover_backend::budget::ENGINE_BATCH_SIZE;
+use onceover_backend::{Consequence, ErrorKind, ListedJob, Outcome, Purge, QueueName, Result};
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::PlannedChange;
 use onceover_engine::api::view::{JobsQuery, ScanAction};
@@ -78,6 +79,19 @@ pub async fn remove(
         Purge::Obliterate => PlannedChange::Obliterate { queue },
         Purge::Erase => return Err(unsupported()),
     };
-    let jobs = jobs.iter().map(|job| (&*job.id, &*job.version, purge == Purge::Obliterate)).collect();
-    apply_plan(broker, change, jobs).await
+    // An obliteration without jobs deletes the queue.
+    if jobs.is_empty() {
+        return apply_plan(broker, change, Vec::new()).await;
+    }
+    let mut outcomes = Vec::with_capacity(jobs.len());
+    for step in jobs.chunks(ENGINE_BATCH_SIZE) {
+        let step = step.iter().map(|job| (&*job.id, &*job.version, purge == Purge::Obliterate)).collect();
+        match apply_plan(broker, change.clone(), step).await {
+            Ok(applied) => outcomes.extend(applied),
+            // The copies of the whole batch are then checked against the jobs that remain.
+            Err(error) if error.kind == ErrorKind::Unconfirmed => return Err(error),
+            Err(error) => return Outcome::complete(outcomes, jobs.len(), Err(error)),
+        }
+    }
+    Ok(outcomes)
 }

@@ -1,0 +1,156 @@
+//! Saves the copies of one batch of jobs: reads them, commits them, and records which of the jobs were deleted.
+
+use crate::saved::{COPY_BYTES_MAX, CopyRead, CopyStore, Fate, JobCopy, ListOrder, current_store, needs_copy};
+use crate::{Backend, BoxFuture, Error, ErrorKind, Guarded, Job, Outcome, Result};
+use std::borrow::Cow;
+use std::sync::Arc;
+
+/// Copies are committed once they have this many bytes, even if their batch has more jobs.
+const UNCOMMITTED_BYTES_MAX: u64 = COPY_BYTES_MAX / 2;
+
+/// The copies of one batch. Unless they are settled, their next reader asks the server whether the jobs still exist.
+pub struct Saved {
+    pub(crate) store: Option<Arc<dyn CopyStore>>,
+    /// The index of a deleted job, with the number of its copy or the reason why it has none.
+    copies: Vec<(usize, Result<i64, String>)>,
+}
+
+impl Saved {
+    /// Records the outcome of each job, in the order in which the jobs were given.
+    pub fn settle(self, outcomes: Result<&[Outcome], &Error>) {
+        let Some(store) = self.store else { return };
+        let fate = |index: usize| match outcomes.map(|outcomes| outcomes.get(index)) {
+            Ok(Some(Outcome::Applied)) => Fate::Removed,
+            Ok(Some(Outcome::Unknown(_)) | None) | Err(Error { kind: ErrorKind::Unconfirmed, .. }) => Fate::Unknown,
+            Ok(Some(_)) | Err(_) => Fate::Kept,
+        };
+        store.settle(self.copies.into_iter().map(|(index, copy)| (copy, fate(index))).collect());
+        let applied = outcomes.unwrap_or_default().iter().filter(|outcome| **outcome == Outcome::Applied);
+        store.record_progress(applied.count() as u64);
+    }
+
+    /// Deletes the copies, because their removal was not sent.
+    pub(crate) fn discard(self) {
+        if let Some(store) = self.store {
+            store.settle(self.copies.into_iter().map(|(_, copy)| (copy, Fate::Kept)).collect());
+        }
+    }
+
+    /// Settles jobs that share one outcome.
+    pub(crate) fn settle_together(self, jobs: usize, outcome: Result<Outcome>) -> Result<Outcome> {
+        self.settle(outcome.clone().map(|outcome| vec![outcome; jobs]).as_deref());
+        outcome
+    }
+}
+
+/// The copies of one batch, of which the last are still in memory.
+pub(crate) struct Uncommitted {
+    saved: Saved,
+    copies: Vec<JobCopy>,
+    /// The index of each copy's job.
+    indexes: Vec<usize>,
+    bytes: u64,
+    order: ListOrder,
+    /// The server's time.
+    now: i64,
+}
+
+impl Uncommitted {
+    /// Blocks until the copies are on the disk.
+    pub(crate) fn commit(mut self) -> Saved {
+        self.flush();
+        self.saved
+    }
+
+    fn flush(&mut self) {
+        if let Some(store) = &self.saved.store
+            && !self.copies.is_empty()
+        {
+            let numbers = store.save(&self.copies, self.order, self.now);
+            self.saved.copies.extend(self.indexes.drain(..).zip(numbers));
+        }
+        self.copies.clear();
+        self.bytes = 0;
+    }
+
+    fn push(&mut self, backend: &Guarded, index: usize, read: CopyRead) -> Result<()> {
+        match read {
+            Ok(Some(mut copy)) => {
+                copy.job.queue = backend.saved_name(copy.job.queue);
+                self.bytes += copy.bytes();
+                self.indexes.push(index);
+                self.copies.push(copy);
+            }
+            Ok(None) => self.saved.copies.push((index, Err("The server no longer had the payload.".to_owned()))),
+            Err(error) if matches!(error.kind, ErrorKind::Unreachable | ErrorKind::ServerChanged) => return Err(error),
+            Err(error) => self.saved.copies.push((index, Err(error.message))),
+        }
+        if self.bytes > UNCOMMITTED_BYTES_MAX {
+            self.flush();
+        }
+        Ok(())
+    }
+}
+
+impl Guarded {
+    /// Reads the copies of the [`Deletions`](crate::Deletions) in `jobs`, and gives each job the digest of its copy, so that a later edit
+    /// makes it stale. Fails if the server does not respond.
+    pub(crate) fn read_batch<'a>(
+        &'a self,
+        jobs: &'a mut [Job],
+        order: ListOrder,
+    ) -> BoxFuture<'a, Result<Uncommitted>> {
+        Box::pin(async move {
+            let mut batch = Uncommitted {
+                saved: Saved { store: current_store().ok(), copies: Vec::new() },
+                copies: Vec::with_capacity(jobs.len()),
+                indexes: Vec::new(),
+                bytes: 0,
+                // Only Redis lists jobs in the order in which they run.
+                order: if self.system().is_on_redis() { order } else { ListOrder::Unknown },
+                now: 0,
+            };
+            if jobs.iter().any(|job| needs_copy(job.state) || job.links.has_deferred_add)
+                && current_store()?.retention().is_some()
+                && let Err(error) = self.read_into(&mut batch, jobs).await
+            {
+                batch.saved.discard();
+                return Err(error);
+            }
+            Ok(batch)
+        })
+    }
+
+    async fn read_into(&self, batch: &mut Uncommitted, jobs: &mut [Job]) -> Result<()> {
+        batch.now = self.now().await?;
+        let indexes: Vec<usize> = (0..jobs.len()).filter(|index| needs_copy(jobs[*index].state)).collect();
+        let mut unread = &indexes[..];
+        while !unread.is_empty() {
+            let selected = select(jobs, &unread[..unread.len().min(self.removal_batch_size())]);
+            let reads = self.read(self.backend.read_copies(&selected)).await;
+            let reads = reads.unwrap_or_else(|error| vec![Err(error); selected.len()]);
+            let (read_indexes, rest) = unread.split_at(reads.len());
+            unread = rest;
+            for (index, read) in read_indexes.iter().zip(reads) {
+                if let Ok(Some(JobCopy { digest: Some(digest), .. })) = &read {
+                    jobs[*index].truncated_digest.get_or_insert_with(|| digest.clone());
+                }
+                batch.push(self, *index, read)?;
+            }
+        }
+        for (index, job) in jobs.iter().enumerate() {
+            if job.links.has_deferred_add {
+                batch.push(self, index, self.read(self.backend.read_deferred_add(job)).await)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Returns the jobs at these ascending indexes, which are usually consecutive.
+fn select<'a>(jobs: &'a [Job], indexes: &[usize]) -> Cow<'a, [Job]> {
+    match *indexes {
+        [first, .., last] if last - first + 1 == indexes.len() => Cow::Borrowed(&jobs[first..=last]),
+        _ => indexes.iter().map(|index| jobs[*index].clone()).collect(),
+    }
+}

@@ -1,0 +1,129 @@
+"""Our own add deletes only the work that was saved, even if another client changes that work just before the add arrives."""
+import contextlib
+import sqlite3
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from conformance.drivers import HOUR, BullMq
+from conformance.test_saved_jobs import copies, in_queue, on, rows, run
+from conformance.test_saved_local import LARGE, REPLACING, push, saved
+from kit.assertions import PATIENCE_S, contains
+from kit.prompt import Prompt
+from kit.rest import Client
+
+pytestmark = pytest.mark.usefixtures("own_activity_log")
+ADD_MARKERS = (b"-- Adds a job", b"\xa4PUSH")
+
+
+def confirm_with_race(t, command, race, is_due=lambda chunk: any(marker in chunk for marker in ADD_MARKERS)):
+    """Calls `race` while a request is on its way to the server. Returns the exit code, stderr and the result of `race`."""
+    results = []
+
+    def on_request(chunk):
+        if not results and is_due(chunk):
+            results.append(race())
+
+    prompt = Prompt(*in_queue(t, *command))
+    t.proxy.on_request = on_request
+    code, _, error = prompt.confirm()
+    [result] = results
+    return code, error, result
+
+
+def replace(t, value, **options):
+    return t.server.add("q", {"v": value}, key="k", replace=True, delay=HOUR, **options)
+
+
+def edit(t, job):
+    if isinstance(t.server, BullMq):
+        t.server.redis("HSET", f"bull:q:{job}", "data", '{"v":"late"}')
+    else:
+        t.server.wire.call("Update", id=job, data={"v": "late"})
+    return job
+
+
+@on("bullmq", "onceover")
+@pytest.mark.parametrize("change", ["replaced", "edited", "taken"])
+def test_a_changed_owner_is_kept(t, change):
+    first = replace(t, "first")
+    if change == "taken":
+        t.server.release("q", "k")
+    code, error, late = confirm_with_race(t, ["replay", first], lambda: edit(t, first) if change == "edited" else replace(t, "late"))
+    contains(error, "Nothing was added")
+    assert (code, t.server.owner("q", "k"), t.server.data("q", late)) == (3, late, {"v": "late"})
+    assert not any("saved" in row for row in copies(t.address))
+    contains(run(*in_queue(t, "replay", late, "--yes")).stderr, "--change")
+
+
+@on("bullmq", "onceover")
+def test_a_newer_deferred_add_is_kept(t):
+    options = {"uniqueKey": "k", "dedup": {"keepLastIfActive": True}}
+    if isinstance(t.server, BullMq):
+        options = {"deduplication": {"id": "k", "keepLastIfActive": True}}
+    owner = t.server.add_in_state("q", "active", **options)
+    t.server.add("q", {"v": "first"}, **options)
+    assert confirm_with_race(t, ["replay", owner], lambda: t.server.add("q", {"v": "late"}, **options))[0] == 3
+    t.server.complete("q", owner)
+    assert t.server.data("q", t.server.take("q")) == {"v": "late"}
+
+
+@on("onceover")
+def test_a_job_that_has_just_failed_keeps_its_id(t):
+    job = t.server.add_in_state("q", "active", jobId="same")
+    assert confirm_with_race(t, ["replay", job], lambda: t.server.fail("q", job))[0] == 3
+    assert t.server.state("q", job) == "failed"
+
+
+@on("bunqueue")
+def test_bunqueue_is_checked_again_after_the_copy(t, monkeypatch, tmp_path):
+    file = tmp_path / "saved.db"
+    monkeypatch.setenv("ONCEOVER_SAVED_JOBS", str(file))
+
+    def has_copy(_chunk):
+        with contextlib.closing(sqlite3.connect(file, timeout=PATIENCE_S)) as database:
+            return database.execute("SELECT 1 FROM jobs").fetchall()
+
+    code, _, late = confirm_with_race(t, ["replay", replace(t, "first")], lambda: replace(t, "late"), has_copy)
+    assert (code, t.server.owner("q", "k"), copies(t.address)) == (3, late, [])
+
+
+@on("bunqueue")
+def test_bunqueue_reports_a_job_that_arrives_after_the_last_check(t):
+    _, error, late = confirm_with_race(t, ["replay", replace(t, "first")], lambda: replace(t, "late"))
+    contains(error, "No copy was saved of 1 removed job", late)
+    assert copies(t.address) == []
+
+
+@on("onceover")
+def test_the_replaced_run_of_a_series_is_saved(t):
+    for value in ("first", "second"):
+        job = t.server.add("q", {"v": value}, repeat={"every": HOUR})
+    first = min(row["id"] for row in rows(*in_queue(t, "adds")))
+    contains(run(*in_queue(t, "replay", "--add", first, "--yes")).stderr, "--change")
+    assert t.server.state("q", job) is None
+
+
+def test_the_broker_checks_may_delete_and_logs_no_withdrawn_add(broker):
+    with broker.connect() as wire:
+        first = push(wire, "first", **REPLACING, mayDelete=[])
+        version = wire.call("ListAdds", request=True, jobId=first, limit=0)["data"]["jobVersion"]
+        for versions, replaced in [([], None), ([version], first), ([version], None)]:
+            response = wire.call("PUSH", queue="q", data={"v": LARGE * 10}, **REPLACING, mayDelete=versions)
+            assert (response["ok"], response.get("replaced")) == (replaced is not None, replaced)
+        assert len(wire.call("ListAdds")["data"]["adds"]) == 2
+
+
+def test_http_replays_save_each_job_of_a_busy_producer(broker):
+    with broker.connect() as wire, ThreadPoolExecutor() as pool:
+        push(wire, "draft", **REPLACING)
+        values = {}
+        replaced = []
+        for _ in range(20):
+            replay = pool.submit(Client(broker).ask, "POST", "/adds/1/replay")
+            for _ in range(20):
+                values[push(wire, len(values), **REPLACING)] = len(values)
+            replaced.append(replay.result()[1]["replaced"])
+        values[push(wire, len(values), **REPLACING)] = len(values)
+        replaced.append(Client(broker).ask("POST", "/adds/1/replay")[1]["replaced"])
+    assert saved(broker) == [values[job] for job in replaced if job in values]
