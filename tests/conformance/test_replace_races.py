@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from conformance.drivers import HOUR, BullMq
-from conformance.test_saved_jobs import copies, in_queue, on, rows, run
+from conformance.test_saved_jobs import copies, in_queue, on, run
 from conformance.test_saved_local import LARGE, REPLACING, push, saved
 from kit.assertions import PATIENCE_S, contains
 from kit.prompt import Prompt
@@ -98,8 +98,8 @@ def test_bunqueue_reports_a_job_that_arrives_after_the_last_check(t):
 @on("onceover")
 def test_the_replaced_run_of_a_series_is_saved(t):
     for value in ("first", "second"):
-        job = t.server.add("q", {"v": value}, repeat={"every": HOUR})
-    first = min(row["id"] for row in rows(*in_queue(t, "adds")))
+        job = t.server.add("q", {"v": value}, repeat={"every": HOUR, "jobId": "nightly"})
+    first = t.server.wire.call("ListAdds")["data"]["newest"] - 1
     contains(run(*in_queue(t, "replay", "--add", first, "--yes")).stderr, "--change")
     assert t.server.state("q", job) is None
 
@@ -111,7 +111,7 @@ def test_the_broker_checks_may_delete_and_logs_no_withdrawn_add(broker):
         for versions, replaced in [([], None), ([version], first), ([version], None)]:
             response = wire.call("PUSH", queue="q", data={"v": LARGE * 10}, **REPLACING, mayDelete=versions)
             assert (response["ok"], response.get("replaced")) == (replaced is not None, replaced)
-        assert len(wire.call("ListAdds")["data"]["adds"]) == 2
+        assert wire.call("ListAdds")["data"]["newest"] == 2
 
 
 def test_http_replays_save_each_job_of_a_busy_producer(broker):
