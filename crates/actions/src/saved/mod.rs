@@ -58,18 +58,18 @@ impl Copies {
                 let page = self.archive.unsettled(&self.selection, before).map_err(storage)?;
                 let Some(last) = page.last() else { return Ok(()) };
                 before = last.number;
+                let mut checks = Vec::new();
                 for job in &page {
                     let Ok(backend) = self.backend(&job.copy.job.queue) else { continue };
                     match backend.still_has(&job.copy).await {
                         // Another server would not have the job either.
                         Ok(false) if !job.is_verified => {}
-                        Ok(is_present) => {
-                            self.archive.record_check(&self.selection, job, is_present).map_err(storage)?
-                        }
+                        Ok(is_present) => checks.push((job, is_present)),
                         Err(error) if error.kind == ErrorKind::Unreachable => return Err(error),
                         Err(_) => {}
                     }
                 }
+                self.archive.record_checks(&self.selection, &checks).map_err(storage)?;
             }
         })
     }

@@ -82,6 +82,22 @@ impl Selection {
         terms.join(" AND ")
     }
 
+    /// Returns an SQL condition for dropping the unsettled copy `checked`. Its removal may still be running in another process, so it is
+    /// dropped only after that would have timed out, or if another change has removed the same job.
+    fn obsolete_condition(&self, job: &SavedJob, is_present: bool, now: i64) -> String {
+        if is_present {
+            // A purge saves each batch during the previous one.
+            return format!("saved_at < {now} - {}", 2 * CALL_TIMEOUT.as_millis());
+        }
+        let mut same_queue = self.clone();
+        same_queue.queues.retain(|queue| queue.name == job.copy.job.queue);
+        format!(
+            "EXISTS (SELECT 1 FROM jobs WHERE queue IN ({}) AND id = checked.id AND added_at IS checked.added_at AND data = checked.data
+             AND {STATUS} IN ('removed', 'absent') AND (replays = 0 OR number > checked.number))",
+            same_queue.queue_numbers()
+        )
+    }
+
     fn parse(&self, row: &Row<'_>) -> Fallible<SavedJob> {
         let number: i64 = row.get(1)?;
         let queue = self.queues.iter().find(|queue| queue.number == number).ok_or("a copy has no queue")?;
@@ -237,30 +253,25 @@ impl Archive {
         })
     }
 
-    /// Records whether the server still has the job of an unsettled copy. The removal may still be running in another process, so the
-    /// copy is dropped only after that would have timed out, or if another change has removed the same job.
-    pub fn record_check(&self, selection: &Selection, job: &SavedJob, is_present: bool) -> Result<(), String> {
-        let mut same_queue = selection.clone();
-        same_queue.queues.retain(|queue| queue.name == job.copy.job.queue);
-        let is_obsolete = if is_present {
-            format!("saved_at < {} - {}", crate::recording::now(), CALL_TIMEOUT.as_millis())
-        } else {
-            format!(
-                "EXISTS (SELECT 1 FROM jobs WHERE queue IN ({}) AND id = checked.id AND added_at IS checked.added_at AND data = checked.data
-                 AND {STATUS} IN ('removed', 'absent') AND (replays = 0 OR number > checked.number))",
-                same_queue.queue_numbers()
-            )
-        };
-        let query = format!(
-            "SELECT {is_obsolete} FROM (SELECT *, {STATUS} AS status FROM jobs WHERE number = ?) AS checked WHERE {UNSETTLED}"
-        );
-        let status = if is_present { "present" } else { "absent" };
+    /// Records for each unsettled copy whether the server still has its job.
+    pub fn record_checks(&self, selection: &Selection, checks: &[(&SavedJob, bool)]) -> Result<(), String> {
+        if checks.is_empty() {
+            return Ok(());
+        }
+        let now = crate::recording::now();
         self.store.read(|connection| {
             let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-            match transaction.query_row(&query, [job.number], |row| row.get(0)).optional()? {
-                Some(true) => unconfirmed::discard(&transaction, job.number..=job.number)?,
-                Some(false) => unconfirmed::set_status(&transaction, job.number..=job.number, status)?,
-                None => {}
+            for &(job, is_present) in checks {
+                let query = format!(
+                    "SELECT {} FROM (SELECT *, {STATUS} AS status FROM jobs WHERE number = ?) AS checked WHERE {UNSETTLED}",
+                    selection.obsolete_condition(job, is_present, now)
+                );
+                let status = if is_present { "present" } else { "absent" };
+                match transaction.prepare_cached(&query)?.query_row([job.number], |row| row.get(0)).optional()? {
+                    Some(true) => unconfirmed::discard(&transaction, job.number..=job.number)?,
+                    Some(false) => unconfirmed::set_status(&transaction, job.number..=job.number, status)?,
+                    None => {}
+                }
             }
             Ok(transaction.commit()?)
         })
