@@ -1,4 +1,4 @@
-"""Our own add deletes only the work that was saved, even if another client changes that work just before the add arrives."""
+"""A change deletes only the work that was saved, even if another client replaces that work at the last moment."""
 import contextlib
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
@@ -7,7 +7,7 @@ import pytest
 
 from conformance.drivers import HOUR, BullMq
 from conformance.test_saved_jobs import copies, in_queue, on, run
-from conformance.test_saved_local import LARGE, REPLACING, push, saved
+from conformance.test_saved_local import DEFERRING, LARGE, REPLACING, push, saved
 from kit.assertions import PATIENCE_S, contains
 from kit.prompt import Prompt
 from kit.rest import Client
@@ -66,6 +66,41 @@ def test_a_newer_deferred_add_is_kept(t):
     assert confirm_with_race(t, ["replay", owner], lambda: t.server.add("q", {"v": "late"}, **options))[0] == 3
     t.server.complete("q", owner)
     assert t.server.data("q", t.server.take("q")) == {"v": "late"}
+
+
+@on("bullmq")
+@pytest.mark.parametrize("padding", ["", LARGE], ids=["small", "large"])
+@pytest.mark.parametrize(("permission", "marker"), [("+eval", b"-- Releases"), ("-eval", b"WATCH")])
+def test_a_release_keeps_a_newer_deferred_add(t, permission, marker, padding):
+    def defer(value):
+        # The library needs its scripts.
+        t.server.redis("ACL", "SETUSER", "default", "+eval")
+        t.server.add("q", {"v": value + padding}, **options)
+        t.server.redis("ACL", "SETUSER", "default", permission)
+
+    options = {"deduplication": {"id": "k", "keepLastIfActive": True}}
+    t.server.add_in_state("q", "active", **options)
+    release = ["release", "k", "--drop-deferred"]
+    try:
+        defer("old")
+        assert confirm_with_race(t, release, lambda: defer("new"), lambda chunk: marker in chunk)[0] == 3
+        run(*in_queue(t, *release, "--yes"))
+    finally:
+        t.server.redis("ACL", "SETUSER", "default", "+@all")
+    contains(run(*in_queue(t, "jobs", "--removed", "--id", "deferred:k")).stdout, "new" + padding)
+
+
+def test_an_obliteration_keeps_a_newer_deferred_add(broker):
+    with broker.connect() as wire:
+        owner = push(wire, "owner", **DEFERRING)
+        wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)
+        push(wire, "old", **DEFERRING)
+        plan = broker.rpc({"type": "jobsPreview", "action": "obliterate", "jobs": {"by": "matching", "queue": "q", "filter": ""}})["plan"]
+        push(wire, "new", **DEFERRING)
+        broker.rpc({"type": "obliterateQueue", "queue": "q", "plan": plan})
+        assert wire.call("GetState", id=owner)["state"] == "active"
+        broker.rpc({"type": "obliterateQueue", "queue": "q"})
+    assert saved(broker) == ["owner", "new"]
 
 
 @on("onceover")

@@ -1,5 +1,6 @@
 //! Values that can be too large to read with their row: payloads, results, errors and log lines.
 
+use sha1::{Digest, Sha1};
 use std::borrow::Cow;
 
 /// A value stored on a server. One that is not loaded is unknown: it is neither empty, nor equal to or different from another.
@@ -17,6 +18,12 @@ pub enum Content {
 }
 
 impl Content {
+    /// Returns the SHA-1 of a loaded value in hexadecimal, unless the stored bytes may not have been UTF-8.
+    pub fn digest(&self) -> Option<String> {
+        let text = self.text().filter(|text| !text.contains(char::REPLACEMENT_CHARACTER))?;
+        Some(format!("{:x}", Sha1::digest(text.as_bytes())))
+    }
+
     /// Creates a value of which at most the size is known.
     #[must_use]
     pub fn not_loaded(bytes: Option<u64>) -> Content {

@@ -2,7 +2,6 @@
 
 use crate::record::Run;
 use crate::{Content, QueueName};
-use sha1::{Digest, Sha1};
 use std::sync::Arc;
 
 /// The state of a job, in list order. The last two occur only for a key's owner.
@@ -155,8 +154,7 @@ impl Job {
     /// Returns the payload's SHA-1 in hexadecimal, which a Redis script can compute too. Returns `None` if the payload was not read,
     /// or may have been altered by decoding it.
     pub fn data_digest(&self) -> Option<String> {
-        let Some(text) = self.data.text() else { return self.truncated_digest.clone() };
-        (!text.contains(char::REPLACEMENT_CHARACTER)).then(|| format!("{:x}", Sha1::digest(text.as_bytes())))
+        if self.data.is_loaded() { self.data.digest() } else { self.truncated_digest.clone() }
     }
 
     /// Returns `false` if the two payloads are known to differ.

@@ -70,8 +70,10 @@ async fn release_batch(conn: &Connection, keys: &[Key], with_deferred: bool) -> 
     }
     let (mut outcomes, mut commands) = (vec![Outcome::Stale; keys.len()], Pipeline::new());
     for &index in &unchanged {
-        let Expected { owner, version, redis_keys } = Expected::new(&keys[index]);
-        commands.cmd("EVAL").arg(RELEASE).arg(3).arg(&redis_keys).arg(owner).arg(version).arg(u8::from(with_deferred));
+        let key = &keys[index];
+        let Expected { owner, version, redis_keys } = Expected::new(key);
+        commands.cmd("EVAL").arg(RELEASE).arg(3).arg(&redis_keys).arg(owner).arg(version);
+        commands.arg(u8::from(with_deferred && key.has_deferred_add)).arg(deferred_condition(key).unwrap_or_default());
     }
     let responses: Vec<Result<Value, Error>> = match unchanged.is_empty() {
         true => Vec::new(),
@@ -89,7 +91,7 @@ async fn release_batch(conn: &Connection, keys: &[Key], with_deferred: bool) -> 
                     outcomes[index] = Outcome::Failed(Error::clone(error));
                     continue;
                 }
-                None => release_without_script(conn, Expected::new(&keys[index]), with_deferred).await,
+                None => release_without_script(conn, &keys[index], with_deferred).await,
             },
             response => response.and_then(|response| script::check(conn, response)).map(|n| number(&n) == Some(1)),
         };
@@ -102,6 +104,11 @@ async fn release_batch(conn: &Connection, keys: &[Key], with_deferred: bool) -> 
         stopped_by = stopped_by.or_else(|| outcomes[index].error());
     }
     Ok(outcomes)
+}
+
+/// Returns the version of a deferred add that a producer could still overwrite.
+fn deferred_condition(key: &Key) -> Option<&str> {
+    key.deferred_version.as_deref().filter(|_| key.owner.as_ref().is_some_and(|owner| owner.state.is_unfinished()))
 }
 
 /// Restores released keys to their owners, with the remaining TTL.
@@ -149,17 +156,25 @@ pub async fn set_ttl(servers: &Servers, key: &Key, ttl_ms: Option<u64>) -> Resul
 }
 
 /// Releases a key with `WATCH` and `MULTI`, for users who may not run scripts.
-async fn release_without_script(conn: &Connection, expected: Expected, with_deferred: bool) -> Result<bool, Error> {
+async fn release_without_script(conn: &Connection, key: &Key, with_deferred: bool) -> Result<bool, Error> {
+    let expected = Expected::new(key);
+    let with_deferred = with_deferred && key.has_deferred_add;
+    let deferred_id = deferred_condition(key)
+        .filter(|_| with_deferred)
+        .and_then(|version| Some(version.split_once(' ')?.1.to_owned()));
     let exchange = move |raw: &mut Socket| {
         let [key, hash, deferred] = &expected.redis_keys;
         let (mut check, mut change) = (Pipeline::new(), Pipeline::new());
         check.cmd("WATCH").arg(key).arg(hash);
         check.cmd("GET").arg(key);
         check.cmd("HMGET").arg(hash).arg(&["timestamp", "finishedOn"]);
+        if deferred_id.is_some() {
+            check.cmd("WATCH").arg(deferred).cmd("HMGET").arg(deferred).arg("jid");
+        }
         change.cmd("MULTI");
         let checked: Vec<Value> = check.ignore_errors().query(raw)?;
         // Always run the transaction: even an empty one clears the `WATCH`.
-        if is_unchanged(&checked, &expected) {
+        if is_unchanged(&checked, &expected, deferred_id.as_deref()) {
             change.cmd("DEL").arg(key);
             if with_deferred {
                 change.cmd("DEL").arg(deferred);
@@ -176,8 +191,11 @@ async fn release_without_script(conn: &Connection, expected: Expected, with_defe
     Ok(responses.last().is_some_and(|result| list(result).iter().any(|removed| number(removed) == Some(1))))
 }
 
-fn is_unchanged(responses: &[Value], expected: &Expected) -> bool {
-    let [Value::Okay, owner, job] = responses else { return false };
+fn is_unchanged(responses: &[Value], expected: &Expected, deferred_id: Option<&str>) -> bool {
+    let [Value::Okay, owner, job, deferred @ ..] = responses else { return false };
+    if deferred.last().map(|id| list(id).first().and_then(text).unwrap_or_default()).as_deref() != deferred_id {
+        return false;
+    }
     let version = list(job).iter().rev().find_map(text);
     text(owner).unwrap_or_default() == expected.owner && version.as_deref().unwrap_or("0") == expected.version
 }

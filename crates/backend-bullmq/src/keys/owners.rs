@@ -14,7 +14,6 @@ pub use onceover_backend::scripted::parse_dedup;
 use onceover_backend::{BoxFuture, Error, ErrorKind, JobState, Key, Owner};
 use redis::{Pipeline, cmd};
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// The same on the local server, where [`each`] makes a row much cheaper.
 const LOCAL_BATCH_SIZE: usize = 500;
@@ -251,9 +250,13 @@ async fn read_deferred_versions(conn: &Connection, keys: &mut [Key]) -> Result<(
             records => records?,
         };
     for (key, record) in keys.into_iter().zip(records) {
-        let mut hasher = DefaultHasher::new();
-        (record.text("jid"), record.get("data").map(|data| (data.text(), data.bytes()))).hash(&mut hasher);
-        key.deferred_version = Some(format!("{:x}", hasher.finish()));
+        // `scripts/release.lua` compares this text. A payload that is too large to load is known only by its size.
+        let content = match record.get("data") {
+            Some(data) => data.digest().or_else(|| Some(data.bytes()?.to_string())),
+            None => None,
+        };
+        key.deferred_version =
+            Some(format!("{} {}", content.unwrap_or_default(), record.text("jid").unwrap_or_default()));
     }
     Ok(())
 }

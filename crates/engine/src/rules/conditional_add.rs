@@ -6,17 +6,11 @@ use crate::model::job_spec::Add;
 use crate::rules::plan::Action;
 use crate::state::Engine;
 use crate::time::Timestamp;
-use std::hash::{DefaultHasher, Hash, Hasher};
 
 impl Job {
-    /// Identifies the job, its [version](Job::version) and the content of its deferred add.
+    /// Identifies the job and its [`Job::content_version`].
     pub fn work_version(&self, now: Timestamp) -> String {
-        let mut hasher = DefaultHasher::new();
-        self.version(now).hash(&mut hasher);
-        if let Some(deferred) = self.rare().and_then(|rare| rare.deferred_add.as_deref()) {
-            (&*deferred.spec.name, deferred.data.as_deref()).hash(&mut hasher);
-        }
-        format!("{:x}-{:x}", self.generation.0, hasher.finish())
+        format!("{:x}.{:x}", self.generation.0, self.content_version(now))
     }
 }
 

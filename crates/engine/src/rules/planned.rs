@@ -14,12 +14,22 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 impl Job {
-    /// Returns a value that changes with the job's state, its attempts, its payload and its deferred add.
+    /// Returns a value that changes with the job's state, its attempts, its payload and whether it has a deferred add.
     pub fn version(&self, now: Timestamp) -> u64 {
         let mut hasher = DefaultHasher::new();
         let times = [Some(self.created_at), self.started_at, self.completed_at].map(|at| at.map(|at| at.0));
         (self.state_name(now).as_str(), self.attempts, times, self.fingerprint, self.has_deferred_add())
             .hash(&mut hasher);
+        hasher.finish()
+    }
+
+    /// Works like [`Job::version`], but also changes when the deferred add is overwritten, which can happen only while the job is active.
+    pub fn content_version(&self, now: Timestamp) -> u64 {
+        let Some(deferred) = self.rare().and_then(|rare| rare.deferred_add.as_deref()) else {
+            return self.version(now);
+        };
+        let mut hasher = DefaultHasher::new();
+        (self.version(now), &*deferred.spec.name, deferred.data.as_deref()).hash(&mut hasher);
         hasher.finish()
     }
 
@@ -94,7 +104,9 @@ impl Engine {
         planned: &PlannedJob,
         effects: &mut Effects,
     ) -> Option<JobId> {
-        let job = self.jobs.get(planned.generation).filter(|job| job.version(now) == planned.version)?;
+        let version =
+            if matches!(change, PlannedChange::Obliterate { .. }) { Job::content_version } else { Job::version };
+        let job = self.jobs.get(planned.generation).filter(|job| version(job, now) == planned.version)?;
         let affects_flow = match change {
             PlannedChange::Retry => {
                 self.failed_dependencies(job).next().is_some() || self.lost_dependencies(job).next().is_some()

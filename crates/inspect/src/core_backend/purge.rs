@@ -51,7 +51,7 @@ fn select(core: &CoreView<'_>, purge: Purge, job: &Job) -> Option<ListedJob> {
     Some(ListedJob {
         id: job.id.to_string(),
         state: backend_state(Some(job.state_name(core.now))),
-        version: job_version(core, job),
+        version: if purge == Purge::Obliterate { job.work_version(core.now) } else { job_version(core, job) },
         holds_key: core.engine.holds_key(job),
         has_deferred_add: job.has_deferred_add(),
         repeats: consequences.contains(&Consequence::EndsSeries),

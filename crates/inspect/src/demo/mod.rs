@@ -153,7 +153,7 @@ async fn remove_queue(broker: &BrokerHandle, queue: Arc<str>) -> Result<bool, Ap
         let (jobs, is_empty) = read_core(broker, move |core| {
             let planned = sample_jobs(core.engine, &name, core.now).into_iter().map(|job| PlannedJob {
                 generation: job.generation,
-                version: job.version(core.now),
+                version: job.content_version(core.now),
                 may_affect_flow: true,
             });
             let has_keys = core.engine.queues().iter().any(|queue| queue.name == name && queue.keys > 0);

@@ -123,7 +123,7 @@ pub enum PlannedChange {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct PlannedJob {
     pub generation: Generation,
-    /// See [`Job::version`](crate::model::job::Job::version).
+    /// See [`Job::version`](crate::model::job::Job::version). An obliteration compares the content version instead.
     pub version: u64,
     /// Whether the job may be removed although another one waits for it, or retried although a dependency has failed.
     pub may_affect_flow: bool,
