@@ -48,6 +48,7 @@ const PLAIN: SlotSet = SlotSet::of(&[
     "removeOnComplete",
     "removeOnFail",
     "durable",
+    "callSite",
 ]);
 
 pub fn push(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
