@@ -70,6 +70,11 @@ async fn observe(options: &RunOptions) -> Result<u8> {
     };
     let result = tokio::select! {
         result = summary::print(&broker, &hook, &options.check) => result,
+        () = tokio::time::sleep(summary::TIME_LIMIT) => {
+            terminal::progress("");
+            warn("Timed out before the command's adds were checked.");
+            Ok(FAILURE)
+        }
         Ok(()) = wait_for_interrupt() => {
             terminal::progress("");
             warn("Interrupted before the command's adds were checked.");

@@ -14,7 +14,9 @@ use onceover_views::rows::finding::Code;
 use onceover_views::text::words::{count, plural};
 use std::time::Duration;
 
-const TIME_LIMIT: Duration = Duration::from_secs(60);
+pub const TIME_LIMIT: Duration = Duration::from_secs(60);
+/// Leaves time for the last page of a scan, and for the requests that confirm its findings.
+const SCAN_TIME: Duration = Duration::from_secs(40);
 const ADDRESS_FIX: &str = "Take the address from REDIS_URL, REDIS_HOST and REDIS_PORT, or ONCEOVER_PORT.";
 
 /// Returns the exit code for `--check`.
@@ -30,7 +32,7 @@ pub async fn print(broker: &LocalBroker, hook: &Hook, options: &CheckOptions) ->
     }
     let after = before.newest_add.unwrap_or(0);
     let mut scope = Scope { run: hook.run.clone(), after, owns_broker: broker.temporary.is_some(), ..Scope::default() };
-    let deadline = Some(Instant::now() + TIME_LIMIT);
+    let deadline = Some(Instant::now() + SCAN_TIME);
     let mut report = report::read_within(&server, &broker.address, options, deadline, Some(&mut scope)).await?;
     // These only show that a job is still waiting.
     report.rows.retain(|row| !matches!(row.finding.code, Code::StarvedKey | Code::PostponedJob));
