@@ -23,10 +23,10 @@ const PATH_LENGTH_MAX = 500;
 const stacks = new Map();
 let stacksBytes = 0;
 /**
- * V8 captures faster into an object that already has a stack.
+ * A capture is faster into an object that already has a stack, and in V8 fastest into an error.
  * @type {{ stack?: any }}
  */
-const sharedHolder = {};
+const holder = IS_BUN ? {} : new Error();
 /** @type {Map<string, { map: import('node:module').SourceMap, base: URL } | undefined>} */
 const sourceMaps = new Map();
 
@@ -51,8 +51,11 @@ function childOf(node, key) {
  */
 function findStack(_error, frames) {
   let node = stacks;
-  // The position is cheaper than the line.
-  for (const frame of frames) node = childOf(childOf(node, frame.getFileName()), frame.getPosition());
+  for (const frame of frames) {
+    const file = frame.getFileName();
+    // The position is cheaper than the line.
+    if (!file?.startsWith('node:')) node = childOf(childOf(node, file), frame.getPosition());
+  }
   return node;
 }
 
@@ -128,39 +131,53 @@ function describe(stack) {
 }
 
 /**
- * Describes the callers of a function that is running, as the JSON that the broker reads.
- * @param {Function} callee
- * @returns {string}
+ * @param {StackNode | string} stack Node also returns text if the program prevents changes to its formatter.
+ * @param {Function} callee The running function whose stack this is.
  */
-function callSite(callee) {
-  const { stackTraceLimit, prepareStackTrace } = Error;
+function siteOf(stack, callee) {
+  const node = typeof stack === 'string' ? childOf(stacks, stack) : stack;
   if (stacksBytes > STACKS_BYTES_MAX) {
     stacks.clear();
     stacksBytes = 0;
   }
-  try {
-    Error.stackTraceLimit = STACK_FRAMES_MAX;
-    let stack;
-    try {
-      // Bun formats every stack, so there the text is the cheapest key.
-      Error.prepareStackTrace = IS_BUN ? /** @type {any} */ (undefined) : findStack;
-      const holder = IS_BUN ? {} : sharedHolder;
-      // Each frame between here and `callee` takes time, so this is not in a function of its own.
-      Error.captureStackTrace(holder, callee);
-      stack = holder.stack;
-    } finally {
-      Error.prepareStackTrace = prepareStackTrace;
-    }
-    // Node also returns text if the program prevents changes to its formatter.
-    const node = typeof stack === 'string' ? childOf(stacks, stack) : stack;
-    node.site ??= describe(formatStack(callee));
-    return node.site;
-  } catch {
-    // For example, the program has frozen `Error`.
-    return JSON.stringify({ run: settings.run });
-  } finally {
-    setStackLimit(stackTraceLimit);
-  }
+  node.site ??= describe(formatStack(callee));
+  return node.site;
 }
 
-module.exports = { IS_BUN, callSite, setStackLimit };
+/**
+ * Makes a method that describes its callers, as the JSON that the broker reads. It captures the stack itself and does little else,
+ * because a capture takes longer with each frame and with each variable in a frame.
+ * @param {(target: any, args: any[], site: string) => unknown} handle
+ * @returns {(this: any, ...args: any[]) => unknown}
+ */
+function withCallSite(handle) {
+  return function method(...args) {
+    const { stackTraceLimit, prepareStackTrace } = Error;
+    let site;
+    try {
+      Error.stackTraceLimit = STACK_FRAMES_MAX;
+      let stack;
+      try {
+        // Bun formats every stack, so there the text is the cheapest key.
+        Error.prepareStackTrace = IS_BUN ? /** @type {any} */ (undefined) : findStack;
+        Error.captureStackTrace(holder, method);
+        stack = holder.stack;
+      } finally {
+        Error.prepareStackTrace = prepareStackTrace;
+      }
+      site = siteOf(stack, method);
+    } catch {
+      // For example, the program has frozen `Error`.
+      site = JSON.stringify({ run: settings.run });
+    }
+    try {
+      // Makes room for the frames of this method and of `handle`.
+      setStackLimit(stackTraceLimit > 0 ? stackTraceLimit + 2 : stackTraceLimit);
+      return handle(this, args, site);
+    } finally {
+      setStackLimit(stackTraceLimit);
+    }
+  };
+}
+
+module.exports = { IS_BUN, setStackLimit, withCallSite };

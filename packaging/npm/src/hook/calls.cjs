@@ -1,14 +1,23 @@
 // Follows each call of an add method, and reports the calls that fail before anything is sent.
 'use strict';
 const { AsyncLocalStorage } = require('node:async_hooks');
-const { IS_BUN, callSite, setStackLimit } = require('./callers.cjs');
+const { IS_BUN, setStackLimit, withCallSite } = require('./callers.cjs');
 const { attempt, isRunning, report, reportOnce, settings } = require('./run.cjs');
 const { deduplicationKey } = require('./shared.cjs');
 
 /**
  * @typedef {{ host?: string, port?: number | string, db?: number | string }} Address
  * @typedef {{ name?: string, queueName?: string, prefix?: string, opts?: any, children?: Job[] }} Job
- * @typedef {{ site: string, library: Library, producer: any, isSent: boolean, isDone: boolean }} Call
+ *
+ * @typedef {object} Call
+ * @property {string} site
+ * @property {Library} library
+ * @property {any} producer
+ * @property {any[]} args
+ * @property {AddMethod['jobsOf']} jobsOf
+ * @property {boolean} isSent
+ * @property {boolean} isBuffered Whether the job is in a buffer that reports its error, so its promise needs no handler.
+ * @property {boolean} isDone
  *
  * @typedef {object} Library
  * @property {(producer: any) => Address | undefined} address Must not open a connection.
@@ -17,6 +26,7 @@ const { deduplicationKey } = require('./shared.cjs');
  *
  * @typedef {object} AddMethod
  * @property {(args: any[]) => Job[]} jobsOf Returns a new array.
+ * @property {boolean} [isImmediate] Whether the call sends or buffers its job before it returns.
  * @property {(producer: any, args: any[]) => Promise<unknown> | undefined} [soleWait] Returns the promise that the call
  *   will wait for before it sends its job, or nothing if it may wait for others too.
  */
@@ -28,7 +38,7 @@ const THROWN_JOBS_MAX = 1000;
 const NOT_SENT = /^Stream isn't writeable|^Connection pool is closed/;
 
 /**
- * Follows the calls that have no sole wait. While it is enabled, every promise in a Node process is slower.
+ * Follows the calls that may wait more than once. While it is enabled, every promise in a Node process is slower.
  * @type {AsyncLocalStorage<Call>}
  */
 const storage = new AsyncLocalStorage();
@@ -113,6 +123,15 @@ function hideHookFrames(error) {
 }
 
 /**
+ * @param {Call} call
+ * @param {any} error
+ */
+function observeError(call, error) {
+  attempt(() => reportThrown(call, call.jobsOf(call.args), error));
+  attempt(() => hideHookFrames(error));
+}
+
+/**
  * Chains two handlers. In Bun, a stack trace would end at `then`.
  * @type {(promise: Promise<unknown>, succeed: (result: unknown) => unknown, fail: (error: unknown) => never) => Promise<unknown>}
  */
@@ -147,49 +166,53 @@ function replaceMethod(target, name, wrap) {
  * @param {string} name
  * @param {AddMethod} method
  */
-function observeAdds(library, prototype, name, { jobsOf, soleWait }) {
+function observeAdds(library, prototype, name, { jobsOf, isImmediate, soleWait }) {
   /** @type {NonNullable<AddMethod['soleWait']>} */
   const findWait = (producer, args) => {
     const wait = soleWait && attempt(() => soleWait(producer, args));
     return wait instanceof Promise ? wait : undefined;
   };
   replaceMethod(prototype, name, (original) => {
-    return function add(...args) {
-      const call = { site: callSite(add), library, producer: this, isSent: false, isDone: false };
-      const wait = findWait(this, args);
+    return withCallSite((producer, args, site) => {
+      const call = { site, library, producer, args, jobsOf, isSent: false, isBuffered: false, isDone: false };
+      const wait = findWait(producer, args);
+      const needsStorage = !wait && !isImmediate;
       /** @param {unknown} [result] */
       const finish = (result) => {
         call.isDone = true;
-        if (!wait) callsInStorage--;
+        if (needsStorage) callsInStorage--;
         return result;
       };
       /** @param {any} error */
       const fail = (error) => {
         finish();
-        attempt(() => reportThrown(call, jobsOf(args), error));
-        attempt(() => hideHookFrames(error));
+        observeError(call, error);
         throw error;
       };
-      library.prepare?.(this);
-      if (!wait) callsInStorage++;
+      library.prepare?.(producer);
+      if (needsStorage) callsInStorage++;
       if (callsInStorage === 0 && !IS_BUN) storage.disable();
-      const limit = Error.stackTraceLimit;
+      const outerCall = resumedCall;
       try {
-        // Makes room for the frames of this function and of `storage.run`.
-        if (limit > 0) setStackLimit(limit + (wait ? 1 : 2));
+        // Makes room for the frame of `storage.run`.
+        if (needsStorage && Error.stackTraceLimit > 0) setStackLimit(Error.stackTraceLimit + 1);
         if (wait) resumeAfter(wait, call);
-        const result = wait ? original.apply(this, args) : storage.run(call, Reflect.apply, original, this, args);
+        resumedCall = isImmediate ? call : undefined;
+        const result = needsStorage
+          ? storage.run(call, Reflect.apply, original, producer, args)
+          : original.apply(producer, args);
+        if (call.isBuffered) return result;
         // The program gets the derived promise, so a rejection that it ignores is still unhandled.
         return typeof result?.then === 'function' ? follow(result, finish, fail) : finish(result);
       } catch (error) {
         return fail(error);
       } finally {
+        resumedCall = outerCall;
         // Bull makes a new promise for each wait.
-        if (wait) resumeAfter(findWait(this, args) ?? wait, undefined);
-        setStackLimit(limit);
+        if (wait) resumeAfter(findWait(producer, args) ?? wait, undefined);
       }
-    };
+    });
   });
 }
 
-module.exports = { currentCall, isForBroker, observeAdds, replaceMethod };
+module.exports = { currentCall, isForBroker, observeAdds, observeError, replaceMethod };

@@ -1,6 +1,6 @@
 // Everything that the hook assumes about the internals of BullMQ, Bull and bunqueue's client.
 'use strict';
-const { currentCall, isForBroker, observeAdds, replaceMethod } = require('./calls.cjs');
+const { currentCall, isForBroker, observeAdds, observeError, replaceMethod } = require('./calls.cjs');
 const { ADD_METHODS } = require('./shared.cjs');
 
 /** @import { Address, Call, Job, Library } from './calls.cjs' */
@@ -9,6 +9,7 @@ const { ADD_METHODS } = require('./shared.cjs');
 const ARGUMENT_PREFIX = 'onceover-call-site ';
 const BUNQUEUE_FLOW_METHODS = [...ADD_METHODS, 'addChain', 'addBulkThen', 'addTree'];
 const IS_OBSERVED = Symbol.for('onceover.hook');
+const CALL = Symbol('onceover.call');
 
 /** @type {(args: any[]) => Job[]} */
 const singleJob = ([name, , opts]) => [{ name, opts }];
@@ -53,9 +54,11 @@ const APPEND_CALL_SITE = {
     const value = client[name];
     if (typeof value !== 'function') return value;
     return (/** @type {any[]} */ ...args) => {
-      const script = String(name === 'runCommand' ? args[0] : name);
-      if (!script.startsWith('add') || !Array.isArray(args.at(-1))) return value.apply(client, args);
-      args.push([...args.pop(), ARGUMENT_PREFIX + call.site]);
+      const script = name === 'runCommand' ? args[0] : name;
+      const scriptArgs = args[args.length - 1];
+      if (!String(script).startsWith('add') || !Array.isArray(scriptArgs)) return value.apply(client, args);
+      // The library builds this array for one command.
+      scriptArgs.push(ARGUMENT_PREFIX + call.site);
       const result = value.apply(client, args);
       markSent(client, call);
       return result;
@@ -87,13 +90,10 @@ function markSent(client, call) {
  */
 function tagScripts(target, name) {
   replaceMethod(target, name, (original) => {
-    return function (client, ...args) {
+    return function (...args) {
       const call = currentCall();
-      return original.call(
-        this,
-        call && isForBroker(call) ? new Proxy({ client, call }, APPEND_CALL_SITE) : client,
-        ...args,
-      );
+      if (call && isForBroker(call)) args[0] = new Proxy({ client: args[0], call }, APPEND_CALL_SITE);
+      return original.apply(this, args);
     };
   });
 }
@@ -165,22 +165,38 @@ function observeBull(load) {
  */
 let batch;
 
+/**
+ * Links the job that is being enqueued to its call.
+ * @param {any[]} pending The batcher's private entries.
+ */
+function linkNewest(pending) {
+  const entry = pending[pending.length - 1];
+  const call = entry && !entry[CALL] && currentCall();
+  if (!call) return;
+  const { reject } = entry;
+  call.isBuffered = true;
+  entry[CALL] = call;
+  entry.reject = (/** @type {unknown} */ error) => {
+    observeError(call, error);
+    reject(error);
+  };
+}
+
 /** @param {any} batcher The prototype of bunqueue's `AddBatcher`. */
 function observeBatches(batcher) {
   if (!claim(batcher) || !hasMethods(batcher, ['enqueue', 'flushOnce'])) return;
-  /** @type {WeakMap<object, Call | undefined>} */
-  const callsByEntry = new WeakMap();
   replaceMethod(batcher, 'enqueue', (original) => {
     return function (...args) {
       const result = original.apply(this, args);
-      if (this.pending.length > 0) callsByEntry.set(this.pending.at(-1), currentCall());
+      linkNewest(this.pending);
       return result;
     };
   });
   replaceMethod(batcher, 'flushOnce', (original) => {
     return function () {
-      // An entry without a call is the one that is being enqueued.
-      batch = this.pending.map((/** @type {object} */ entry) => callsByEntry.get(entry) ?? currentCall());
+      // `enqueue` may flush before it returns.
+      linkNewest(this.pending);
+      batch = this.pending.map((/** @type {any} */ entry) => entry[CALL]);
       try {
         return original.call(this);
       } finally {
@@ -190,22 +206,33 @@ function observeBatches(batcher) {
   });
 }
 
+/**
+ * @param {any} job An object that the library has built for one command.
+ * @param {number} index
+ */
+function tagJob(job, index) {
+  const call = batch ? batch[index] : currentCall();
+  if (call && isForBroker(call)) {
+    call.isSent = true;
+    job.callSite = call.site;
+  }
+  return job;
+}
+
 /** @param {any} command */
 function tagCommand(command) {
-  /** @type {(job: object, index: number) => object} */
-  const tag = (job, index) => {
-    const call = batch ? batch[index] : currentCall();
-    if (!call || !isForBroker(call)) return job;
-    call.isSent = true;
-    return { ...job, callSite: call.site };
-  };
   switch (command?.cmd) {
     case 'PUSH':
-      return tag(command, 0);
+      return tagJob(command, 0);
     case 'PUSHB':
-      return { ...command, jobs: command.jobs.map(tag) };
+      command.jobs.forEach(tagJob);
+      return command;
     case 'PUSHF':
-      return { ...command, jobs: command.jobs.map((/** @type {any} */ job) => ({ ...job, input: tag(job.input, 0) })) };
+      // A flow's inputs outlive the command.
+      return {
+        ...command,
+        jobs: command.jobs.map((/** @type {any} */ job) => ({ ...job, input: tagJob({ ...job.input }, 0) })),
+      };
     default:
       return command;
   }
@@ -223,7 +250,7 @@ function observeBunqueue(load) {
     queueId: (producer, job) => producer.queueKey ?? producer.name ?? job.queueName,
     prepare: (queue) => queue?.addBatcher && observeBatches(Object.getPrototypeOf(queue.addBatcher)),
   };
-  observeAdds(library, Queue.prototype, 'add', { jobsOf: singleJob });
+  observeAdds(library, Queue.prototype, 'add', { jobsOf: singleJob, isImmediate: true });
   observeAdds(library, Queue.prototype, 'addBulk', { jobsOf: listedJobs });
   for (const name of BUNQUEUE_FLOW_METHODS) observeAdds(library, FlowProducer.prototype, name, { jobsOf: listedJobs });
   replaceMethod(TcpConnectionPool.prototype, 'send', (original) => {

@@ -1,9 +1,11 @@
 // The hook's link to `onceoverd run`.
 'use strict';
 const { appendFileSync, constants, existsSync } = require('node:fs');
-const { kill, uptime } = require('node:process');
+const { kill } = require('node:process');
 
-const CHECK_INTERVAL_S = 0.1;
+const CHECK_INTERVAL_MS = 100;
+/** Taken before the program can install fake timers. Node's monotonic clocks are slower to read. */
+const readClock = Date.now;
 
 /** @type {{ run: string, pid: number, port: number, root: string, reports: string }} */
 const settings = attempt(() => JSON.parse(String(process.env.ONCEOVER_RUN))) ?? {};
@@ -27,8 +29,8 @@ function attempt(action) {
 
 /** Returns false in a daemon that has outlived the command, because another server may have the broker's port by then. */
 function isRunning() {
-  const now = uptime();
-  if (wasRunning && now - checkedAt > CHECK_INTERVAL_S) {
+  const now = readClock();
+  if (wasRunning && Math.abs(now - checkedAt) > CHECK_INTERVAL_MS) {
     checkedAt = now;
     // Signal 0 only tests whether the process exists.
     wasRunning = Boolean(attempt(() => settings.pid && existsSync(settings.reports) && kill(settings.pid, 0)));
