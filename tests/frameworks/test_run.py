@@ -121,6 +121,21 @@ def test_bun_gets_the_same_stack_for_an_add_that_the_broker_rejects(broker):
     assert "1 add (1 rejected). 1 finding." in hooked.stderr
 
 
+def test_an_add_inside_another_add_keeps_its_line_and_its_error_stays_unhandled_in_bun(broker):
+    lines = [
+        f"{OPEN} let inner;",
+        "const addInner = () => { inner ??= queue.addBulk([{ name: 'inner', data: {} }]); };",
+        "await queue.add('outer', {}, { durable: true, get delay() { addInner(); } });",
+        "await inner;",
+        "queue.add('ignored', {}, { get delay() { throw new Error('no delay'); } });",
+    ]
+    Path("nested.mjs").write_text("\n".join(lines))
+    done = run(broker.port, BUN, "nested.mjs", LIBRARY="bunqueue")
+    assert done.returncode == 1 and "error: no delay" in done.stderr, done.stderr
+    expected = {name: place("nested.mjs", name) for name in ["inner", "outer", "ignored"]}
+    assert {add["name"]: add["callers"][0] for add in rows(broker, "adds")} == expected
+
+
 def test_bun_without_the_setup_line_gets_that_advice_and_no_other(broker):
     add = "await require('./open.cjs').queue.add('a', {});"
     Path("bare.mjs").write_text(f"delete process.env.ONCEOVER_HOOK; {add} process.exit();")

@@ -17,7 +17,7 @@ const { deduplicationKey } = require('./shared.cjs');
  * @property {AddMethod['jobsOf']} jobsOf
  * @property {boolean} isSent
  * @property {boolean} isBuffered Whether the job is in a buffer that reports its error, so its promise needs no handler.
- * @property {boolean} isDone
+ * @property {boolean} isInStorage
  *
  * @typedef {object} Library
  * @property {(producer: any) => Address | undefined} address Must not open a connection.
@@ -51,7 +51,7 @@ let resumedCall;
  * @param {Call} call
  */
 function isForBroker({ library, producer }) {
-  const { host, port } = attempt(() => library.address(producer)) ?? {};
+  const { host, port } = attempt(library.address, producer) ?? {};
   if (!host || !port) return false;
   if (Number(port) === settings.port && LOOPBACK_HOSTS.includes(host)) return isRunning();
   reportOnce('otherServer', `${host}:${port}`);
@@ -60,14 +60,19 @@ function isForBroker({ library, producer }) {
 
 /** Returns the call on whose behalf the library is running. */
 function currentCall() {
-  const call = resumedCall ?? storage.getStore();
-  return call?.isDone ? undefined : call;
+  if (resumedCall) return resumedCall;
+  const call = storage.getStore();
+  return call?.isInStorage ? call : undefined;
+}
+
+function suspend() {
+  resumedCall = undefined;
 }
 
 /**
- * Sets the current call when a promise settles. Handlers run in order, so two of these enclose the library's own handler.
+ * Sets the current call when a promise settles. Handlers run in order, so this and `suspend` enclose the library's own handler.
  * @param {Promise<unknown>} promise
- * @param {Call | undefined} call
+ * @param {Call} call
  */
 function resumeAfter(promise, call) {
   const resume = () => {
@@ -132,18 +137,39 @@ function observeError(call, error) {
 }
 
 /**
- * Chains two handlers. In Bun, a stack trace would end at `then`.
- * @type {(promise: Promise<unknown>, succeed: (result: unknown) => unknown, fail: (error: unknown) => never) => Promise<unknown>}
+ * @param {Call} call
+ * @param {unknown} [result]
+ */
+function finish(call, result) {
+  if (call.isInStorage) callsInStorage--;
+  call.isInStorage = false;
+  return result;
+}
+
+/**
+ * @param {Call} call
+ * @param {unknown} error
+ */
+function fail(call, error) {
+  finish(call);
+  observeError(call, error);
+  throw error;
+}
+
+/**
+ * Ends a call when its promise settles. In Bun, a stack trace would end at `then`.
+ * @type {(call: Call, promise: Promise<unknown>) => Promise<unknown>}
  */
 const follow = IS_BUN
-  ? async (promise, succeed, fail) => {
+  ? async (call, promise) => {
       try {
-        return succeed(await promise);
+        return finish(call, await promise);
       } catch (error) {
-        return fail(error);
+        return fail(call, error);
       }
     }
-  : (promise, succeed, fail) => promise.then(succeed, fail);
+  : (call, promise) =>
+      promise.then(call.isInStorage ? (result) => finish(call, result) : undefined, (error) => fail(call, error));
 
 /**
  * Replaces a method, which may be inherited, and keeps its name and attributes.
@@ -169,47 +195,35 @@ function replaceMethod(target, name, wrap) {
 function observeAdds(library, prototype, name, { jobsOf, isImmediate, soleWait }) {
   /** @type {NonNullable<AddMethod['soleWait']>} */
   const findWait = (producer, args) => {
-    const wait = soleWait && attempt(() => soleWait(producer, args));
+    const wait = soleWait && attempt(soleWait, producer, args);
     return wait instanceof Promise ? wait : undefined;
   };
   replaceMethod(prototype, name, (original) => {
     return withCallSite((producer, args, site) => {
-      const call = { site, library, producer, args, jobsOf, isSent: false, isBuffered: false, isDone: false };
       const wait = findWait(producer, args);
-      const needsStorage = !wait && !isImmediate;
-      /** @param {unknown} [result] */
-      const finish = (result) => {
-        call.isDone = true;
-        if (needsStorage) callsInStorage--;
-        return result;
-      };
-      /** @param {any} error */
-      const fail = (error) => {
-        finish();
-        observeError(call, error);
-        throw error;
-      };
+      const isInStorage = !wait && !isImmediate;
+      const call = { site, library, producer, args, jobsOf, isSent: false, isBuffered: false, isInStorage };
       library.prepare?.(producer);
-      if (needsStorage) callsInStorage++;
+      if (isInStorage) callsInStorage++;
       if (callsInStorage === 0 && !IS_BUN) storage.disable();
       const outerCall = resumedCall;
       try {
         // Makes room for the frame of `storage.run`.
-        if (needsStorage && Error.stackTraceLimit > 0) setStackLimit(Error.stackTraceLimit + 1);
+        if (isInStorage && Error.stackTraceLimit > 0) setStackLimit(Error.stackTraceLimit + 1);
         if (wait) resumeAfter(wait, call);
         resumedCall = isImmediate ? call : undefined;
-        const result = needsStorage
+        const result = isInStorage
           ? storage.run(call, Reflect.apply, original, producer, args)
           : original.apply(producer, args);
         if (call.isBuffered) return result;
         // The program gets the derived promise, so a rejection that it ignores is still unhandled.
-        return typeof result?.then === 'function' ? follow(result, finish, fail) : finish(result);
+        return typeof result?.then === 'function' ? follow(call, result) : finish(call, result);
       } catch (error) {
-        return fail(error);
+        return fail(call, error);
       } finally {
         resumedCall = outerCall;
         // Bull makes a new promise for each wait.
-        if (wait) resumeAfter(findWait(producer, args) ?? wait, undefined);
+        if (wait) (findWait(producer, args) ?? wait).then(suspend, suspend);
       }
     });
   });

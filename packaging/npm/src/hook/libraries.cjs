@@ -48,23 +48,47 @@ function redisLibrary(clientOf, prefixOf) {
   };
 }
 
-/** @type {ProxyHandler<{ client: any, call: Call }>} */
-const APPEND_CALL_SITE = {
-  get({ client, call }, name) {
-    const value = client[name];
-    if (typeof value !== 'function') return value;
-    return (/** @type {any[]} */ ...args) => {
-      const script = name === 'runCommand' ? args[0] : name;
-      const scriptArgs = args[args.length - 1];
-      if (!String(script).startsWith('add') || !Array.isArray(scriptArgs)) return value.apply(client, args);
-      // The library builds this array for one command.
-      scriptArgs.push(ARGUMENT_PREFIX + call.site);
-      const result = value.apply(client, args);
-      markSent(client, call);
-      return result;
-    };
-  },
-};
+/**
+ * Makes a method that calls the real client, and appends the call site if it runs an add script.
+ * @param {string | symbol} name
+ * @returns {(this: { realClient: any, addCall: Call }, ...args: any[]) => unknown}
+ */
+function forward(name) {
+  return function (...args) {
+    const scriptArgs = args[args.length - 1];
+    const isAdd = String(name === 'runCommand' ? args[0] : name).startsWith('add') && Array.isArray(scriptArgs);
+    // The library builds this array for one command.
+    if (isAdd) scriptArgs.push(ARGUMENT_PREFIX + this.addCall.site);
+    const result = this.realClient[name](...args);
+    if (isAdd) markSent(this.realClient, this.addCall);
+    return result;
+  };
+}
+
+/** Stands in for a Redis client during one add. */
+class TaggingClient {
+  realClient;
+  addCall;
+
+  /**
+   * @param {any} client
+   * @param {Call} call
+   */
+  constructor(client, call) {
+    this.realClient = client;
+    this.addCall = call;
+  }
+}
+
+// Current library versions use only these two methods. A proxy, which is slower, forwards everything else.
+Object.assign(TaggingClient.prototype, { runCommand: forward('runCommand'), addJob: forward('addJob') });
+Object.setPrototypeOf(
+  TaggingClient.prototype,
+  new Proxy(
+    {},
+    { get: (_, name, { realClient }) => (typeof realClient[name] === 'function' ? forward(name) : realClient[name]) },
+  ),
+);
 
 /**
  * @param {any} client A connection, or a pipeline, which sends nothing if a later job throws.
@@ -92,7 +116,7 @@ function tagScripts(target, name) {
   replaceMethod(target, name, (original) => {
     return function (...args) {
       const call = currentCall();
-      if (call && isForBroker(call)) args[0] = new Proxy({ client: args[0], call }, APPEND_CALL_SITE);
+      if (call && isForBroker(call)) args[0] = new TaggingClient(args[0], call);
       return original.apply(this, args);
     };
   });
@@ -254,8 +278,9 @@ function observeBunqueue(load) {
   observeAdds(library, Queue.prototype, 'addBulk', { jobsOf: listedJobs });
   for (const name of BUNQUEUE_FLOW_METHODS) observeAdds(library, FlowProducer.prototype, name, { jobsOf: listedJobs });
   replaceMethod(TcpConnectionPool.prototype, 'send', (original) => {
-    return function (command, ...args) {
-      return original.call(this, tagCommand(command), ...args);
+    return function (...args) {
+      args[0] = tagCommand(args[0]);
+      return original.apply(this, args);
     };
   });
   return true;

@@ -17,11 +17,13 @@ let wasRunning = true;
 /**
  * Runs code whose failure the program must not notice.
  * @template T
- * @param {() => T} action
+ * @param {(first?: any, second?: any) => T} action
+ * @param {unknown} [first] Arguments are cheaper than a new closure for each add.
+ * @param {unknown} [second]
  */
-function attempt(action) {
+function attempt(action, first, second) {
   try {
-    return action();
+    return action(first, second);
   } catch {
     return undefined;
   }
