@@ -1,10 +1,10 @@
-// Usage: outage.js URL SEED
+// Usage: outage.js URL SEED [--erases]
 // Starts producers and workers of each library at random times around outages. Prints "begin" or "end" to request each step of
 // an outage, and waits for a line in response. Finally prints what became of the jobs as JSON.
 const readline = require('node:readline');
 const { setTimeout: sleep } = require('node:timers/promises');
 
-const [url, seed] = process.argv.slice(2);
+const [url, seed, erases] = process.argv.slice(2);
 const responses = readline.createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 let state = Number(seed) * 7919 + 1;
 const random = (below) => (state = (state * 48271) % 2147483647) % below;
@@ -33,27 +33,25 @@ async function outages(times) {
 
 /** Adds jobs until the outages are over, and then one more, which must be accepted and completed. */
 async function run(library, name, [producerStart, workerStart, runTime], ended) {
-  const result = { accepted: [], refused: [], ran: [], failed: [], erased: [] };
+  const result = { accepted: [], refused: [], ran: [], failed: [] };
   const completed = new Set();
   let isOver = false;
   ended.then(() => (isOver = true));
   sleep(workerStart).then(() => {
     const started = worker(library, name, (job) => sleep(runTime, result.ran.push(job.data.n)));
     started.on('completed', (job) => completed.add(job.data.n));
-    started.on('failed', (job, error) => {
-      // Bull takes a job's ID with one command, and reads the job with another. If the data is erased between them, Bull fails an
-      // empty job. The same happens on Redis after FLUSHALL.
-      const wasErased = library === 'bull4' && job.data.n === undefined;
-      (wasErased ? result.erased : result.failed).push(error.message);
-    });
+    started.on('failed', (_, error) => result.failed.push(error.message));
   });
   await sleep(producerStart);
   const queue = producer(library, name);
+  // Erasing the data restarts the ID counter, and all runs of a Bull worker share one lock token. A run from before could therefore
+  // complete or fail a new job with its ID, as on Redis after FLUSHALL. BullMQ's concurrent runs have different tokens.
+  const add = (n) => queue.add('job', { n }, erases && library === 'bull4' ? { jobId: `job${n}` } : {});
   for (let n = 0; !isOver; n++) {
-    await queue.add('job', { n }).then(() => result.accepted.push(n), () => result.refused.push(n));
+    await add(n).then(() => result.accepted.push(n), () => result.refused.push(n));
     await sleep(100);
   }
-  await queue.add('job', { n: -1 });
+  await add(-1);
   while (!completed.has(-1)) await sleep(50);
   return [name, { ...result, failedCount: await queue.getFailedCount() }];
 }

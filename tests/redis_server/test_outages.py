@@ -14,8 +14,8 @@ from redis_server.node import NODE_OPTIONS
 from redis_server.test_storage import database, maintain
 
 
-def run_programs(server, seed, begin, end):
-    command = ["node", "outage.js", server.redis_url, str(seed)]
+def run_programs(server, seed, begin, end, *flags):
+    command = ["node", "outage.js", server.redis_url, str(seed), *flags]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, **NODE_OPTIONS) as node:
         watchdog = threading.Timer(PATIENCE_S, node.kill)
         watchdog.start()
@@ -32,14 +32,13 @@ def run_programs(server, seed, begin, end):
     assert line, "a producer or worker did not recover"
     same(len(queues := json.loads(line)), 9)
     for name, queue in queues.items():
-        same((name, queue["failed"]), (name, []))
-        assert queue["failedCount"] <= len(queue["erased"]), name
+        same((name, queue["failed"], queue["failedCount"]), (name, [], 0))
     return queues
 
 
 def assert_each_accepted_job_ran_once(queues):
     for name, queue in queues.items():
-        same((name, sorted(queue["ran"]), queue["erased"]), (name, [-1, *queue["accepted"]], []))
+        same((name, sorted(queue["ran"])), (name, [-1, *queue["accepted"]]))
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -80,4 +79,4 @@ def test_locked_database(server):
 def test_reset_and_restore(server, tmp_path):
     backup = str(tmp_path / "backup.db")
     maintain(server, "backup", backup)
-    run_programs(server, 4, lambda: maintain(server, "reset"), lambda: maintain(server, "restore", backup))
+    run_programs(server, 4, lambda: maintain(server, "reset"), lambda: maintain(server, "restore", backup), "--erases")
