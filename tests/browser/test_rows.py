@@ -262,7 +262,7 @@ def test_narrow_lists(page):
 
 def test_compact_rows(page):
     """compact rows have one line, even with a warning"""
-    wide(page, 1280, 800)
+    wide(page, 1280)
     page.show("adds", group="0")
     row = page.at("adds.row", decision="existing.job_id")
     until("the row has two lines", lambda: row.evaluate("row => row.offsetHeight") >= 52)
