@@ -1,7 +1,7 @@
 """A cleanup of more jobs than one plan takes."""
 import json
 
-from kit.assertions import contains, same
+from kit.assertions import PATIENCE_S, contains, same
 from kit.prompt import Prompt
 
 FILL = "for n = 1, ARGV[1] do redis.call('HSET', 'bull:q:' .. n, 'timestamp', 1, 'finishedOn', n) redis.call('ZADD', 'bull:q:completed', n, n) end"
@@ -11,7 +11,8 @@ def test_each_plan_is_confirmed(redis):
     """the oldest 100,000 jobs are previewed and removed before any others are read"""
     redis("HSET", "bull:q:meta", "version", "bullmq:5.81.6", "opts.maxLenEvents", 10_000)
     redis("EVAL", FILL, 0, 100_500)
-    prompt = Prompt("clean", redis.url, "bull:q", "--json")
+    # A debug build needs over 10s of CPU time for this preview, which can be minutes on a busy machine.
+    prompt = Prompt("clean", redis.url, "bull:q", "--json", timeout=5 * PATIENCE_S)
     contains(prompt.preview, "Up to 100,000 completed jobs", "The next step")
     prompt.send_yes()
     contains(prompt.read_until("[y/N]"), "Up to 500 completed jobs")

@@ -15,7 +15,8 @@ class Prompt:
     With `on_terminal`, stdin and stderr are a terminal instead of pipes.
     """
 
-    def __init__(self, *args, on_terminal=False):
+    def __init__(self, *args, on_terminal=False, timeout=PATIENCE_S):
+        self.timeout = timeout
         env = {name: value for name, value in os.environ.items() if name.startswith("ONCEOVER_")}
         self.terminal, stream = pty.openpty() if on_terminal else (None, subprocess.PIPE)
         self.process = subprocess.Popen([program(), *args], env=env, stdin=stream, stdout=subprocess.PIPE, stderr=stream)
@@ -30,7 +31,7 @@ class Prompt:
         # Linux reports the end of a terminal's output as an error.
         with contextlib.suppress(OSError):
             while marker is None or marker.encode() not in text:
-                assert select.select([stderr], [], [], PATIENCE_S)[0], f"the command printed only {text}"
+                assert select.select([stderr], [], [], self.timeout)[0], f"the command printed only {text}"
                 if not (chunk := os.read(stderr, 4096)):
                     break
                 text += chunk
@@ -46,9 +47,9 @@ class Prompt:
             os.write(self.terminal, answer)
             rest = self.read_until(None)
             os.close(self.terminal)
-            out, _ = self.process.communicate(timeout=PATIENCE_S)
+            out, _ = self.process.communicate(timeout=self.timeout)
             return self.process.returncode, out.decode(), rest
-        out, err = self.process.communicate(answer, timeout=PATIENCE_S)
+        out, err = self.process.communicate(answer, timeout=self.timeout)
         return self.process.returncode, out.decode(), err.decode()
 
     def confirm(self):
