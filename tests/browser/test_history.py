@@ -202,6 +202,8 @@ def test_failing_again(clock):
         for _ in range(2):
             for _ in jobs:
                 world.work(error="no", seconds=1)
+            # A background search that began before the last failure can answer the first check.
+            check_alerts(world.broker)
             [alert] = check_alerts(world.broker)["active"]
             contains(alert["text"], "6 jobs failed permanently")
             same(world.call("RetryDlq", queue="q")["count"], 6)

@@ -49,8 +49,8 @@ def test_a_partial_count_says_so(place):
     code, [row], said = check(place.server.url)
     same((code, row["count"], row["countIsMinimum"], row["problem"][:12]), (0, 700, True, "At least 700"))
     contains(said, "too large to compare")
-    view = until("the alert is raised", lambda: place.ask("look") and next((view for view in [place.ask("alerts")] if view["active"]), None))
-    contains(json.dumps(view), "At least 500", "run `onceoverd check`")
+    until("the first check has ended", lambda: place.ask("look") and not place.ask("alerts")["checking"])
+    contains(json.dumps(place.ask("alerts")), "At least 500", "run `onceoverd check`")
 
 
 @on("redis bullmq6", "local bullmq5", "redis bull4")
