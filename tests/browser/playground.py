@@ -34,6 +34,8 @@ class Play:
         self.at("reset").click()
         self.set_speed(speed)
         expect(self.at("clock")).to_have_attribute("data-clock", "ready")
+        # The clock changes at once, and the lanes only with the broker's response.
+        expect(self.at("add-mark")).to_have_count(0)
         return self
 
     def show(self, scenario):
@@ -64,6 +66,7 @@ class Play:
         self.ended()
 
     def load(self, scenario):
+        """Opens a scenario as a file. The lanes may still show the previous run when this returns."""
         self.at("share").click()
         self.at("share.file").set_input_files({"name": "x.json", "mimeType": "application/json", "buffer": json.dumps(scenario).encode()})
         expect(self.at("scenario")).to_have_attribute("data-value", scenario["id"])

@@ -215,6 +215,7 @@ def test_keeps_a_users_explanation(play):
     remove_ttl(play)
     same(saved_file(play)["explanation"], [])
     play.load(own)
+    expect(play.at("ran")).to_have_text(RESULTS)
     remove_ttl(play)
     expect(play.at("explanation")).to_have_text("My answer.")
     expect(play.at("outdated")).to_be_visible()
@@ -224,6 +225,7 @@ def test_keeps_a_users_explanation(play):
     play.at("auto").uncheck()
     play.at("add").click()
     expect(play.at("v")).to_have_attribute("placeholder", "7")
+    expect(play.lane(0, "add-mark")).to_have_count(6)
     saved = saved_file(play)
     same((saved["explanation"], saved["lanes"][0]["ttlMs"], saved["worker"]["auto"]), (["My answer."], None, False))
 

@@ -247,9 +247,12 @@ def test_files(play, tmp_path):
     there.at("share").click()
     there.at("share.file.tab").click()
     there.at("share.text").get_by_test_id("editor").press("Control+a")
-    other.keyboard.insert_text("```json\r\n" + text.replace('"my-custom"', '"pasted"').replace("\n", "\r\n") + "```")
+    pasted = json.dumps({**json.loads(text), "id": "pasted", "text": ["Was it pasted?"]}, indent=2)
+    other.keyboard.insert_text("```json\r\n" + pasted.replace("\n", "\r\n") + "```")
     there.at("share.take").click()
     expect(there.at("scenario")).to_have_attribute("data-value", "pasted")
+    # A run that arrived later would replace the editor's text, and so hide the error below.
+    expect(there.at("text")).to_have_text("Was it pasted?")
     there.at("share").click()
     there.at("share.file.tab").click()
     there.at("share.file").set_input_files({"name": "x.json", "mimeType": "application/json", "buffer": b'{"title": 7}'})
@@ -391,6 +394,7 @@ def test_calm(play):
     full = {**FILE, "id": "full", "lanes": lanes, "script": script, "lengthMs": 60_000, "worker": worker}
     play.open("custom", "1")
     play.load(full)
+    play.expect_jobs(0, 199)
     play.at("edit").click()
     play.at("reset").click()
     play.expect_jobs(0, 0)
