@@ -49,7 +49,7 @@ def test_a_partial_count_says_so(place):
     code, [row], said = check(place.server.url)
     same((code, row["count"], row["countIsMinimum"], row["problem"][:12]), (0, 700, True, "At least 700"))
     contains(said, "too large to compare")
-    until("the first check has ended", lambda: place.ask("look") and not place.ask("alerts")["checking"])
+    until("the first check has ended", lambda: place.ask("look") and (view := place.ask("alerts"))["active"] and not view["checking"])
     contains(json.dumps(place.ask("alerts")), "At least 500", "run `onceoverd check`")
 
 

@@ -130,6 +130,25 @@ def test_bunqueue_reports_a_job_that_arrives_after_the_last_check(t):
     assert copies(t.address) == []
 
 
+@on("bunqueue")
+def test_an_owner_that_is_replaced_while_it_is_read_does_not_free_its_key(t):
+    jobs = [replace(t, "first")]
+
+    def on_request(chunk):
+        if len(jobs) == 1 and jobs[0].encode() in chunk:
+            jobs.append(replace(t, "late"))
+
+    t.proxy.on_request = on_request
+    run(*in_queue(t, "add", "--key", "k", "--replace", "--data", "{}", "--yes"))
+    assert [row["id"] for row in copies(t.address)] == [jobs[1]]
+
+
+def test_the_preview_says_that_a_replaced_payload_is_too_large_to_save(broker):
+    with broker.connect() as wire:
+        push(wire, "x" * 8_500_000, **REPLACING)
+    contains(run("add", "--port", broker.port, "--queue", "q", "--key", "k", "--replace", "--data", "{}", "--yes").stderr, "cannot be saved")
+
+
 @on("onceover")
 def test_the_replaced_run_of_a_series_is_saved(t):
     for value in ("first", "second"):

@@ -254,6 +254,14 @@ impl Writer for BrokerBackend {
         }
     }
 
+    async fn payload_sizes(&self, jobs: &[Job]) -> Result<Vec<Result<u64, Error>>, Error> {
+        let mut sizes = Vec::with_capacity(jobs.len());
+        for job in jobs {
+            sizes.push(self.client.payload_size(job).await);
+        }
+        Ok(sizes)
+    }
+
     async fn read_copies(&self, jobs: &[Job]) -> Result<Vec<CopyRead>, Error> {
         self.client_for_change(jobs.len()).read_copies(jobs).await
     }

@@ -53,6 +53,15 @@ impl Push {
 }
 
 impl Client {
+    /// Reads the job only if it is known by its ID alone, as the jobs that an add replaces are.
+    pub(crate) async fn payload_size(&self, job: &Job) -> Result<u64, Error> {
+        let mut bytes = job.data.bytes();
+        if bytes.is_none() && job.version.is_empty() {
+            bytes = self.record(&job.id).await?.as_ref().and_then(parse::job).and_then(|job| job.data.bytes());
+        }
+        Ok(bytes.unwrap_or(0))
+    }
+
     pub(crate) async fn read_copies(&self, jobs: &[Job]) -> Result<Vec<CopyRead>, Error> {
         let as_json = !self.connection.accepts_packed().await?;
         let mut copies = Vec::new();

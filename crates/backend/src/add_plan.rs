@@ -6,7 +6,7 @@ use crate::{
     OriginalAdd, Plan, Prediction, QueueName, Refusal, Result,
 };
 
-const OWNER_CHANGED: &str = "The job that holds the key or ID changed after the preview, so the add would delete work that the preview did not name.";
+const OWNER_CHANGED: &str = "The job that holds the key or ID changed after the preview, so the add would delete work that the preview did not name. Try again, and stop the key's producers if it keeps changing.";
 
 /// Displays as a sentence.
 #[derive(Clone, Debug, PartialEq, Eq, strum::Display)]

@@ -22,7 +22,7 @@ const SAMPLE_BYTES_MAX: usize = 1_000;
 const RESTORED: &str = "Payloads, options, order and due times are kept. Generated IDs, attempts, errors, progress and logs are not \
     restored, and the jobs join the queue as new adds.";
 const KEY_WAS_FREE: &str =
-    "The job's key or ID has been free since the removal, so a later add may already have done the work.";
+    "The job has not held its key or ID since the removal, so a later add may already have done the work.";
 
 /// The plan to bring back the selected copies.
 #[derive(Default)]

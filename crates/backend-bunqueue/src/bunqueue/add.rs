@@ -38,6 +38,13 @@ async fn is_allowed(client: &Client, request: &AddRequest, owner: Option<&str>) 
     }
     if let Some(id) = owner {
         let job = read_job(client, id).await?;
+        // A missing owner may have just been replaced.
+        if job.is_none()
+            && let Some(key) = &request.job.key
+            && owner_id(client, &request.queue.name, key).await?.is_some_and(|newer| newer != id)
+        {
+            return Ok(false);
+        }
         deleted.extend(job.filter(|job| job.state.is_unfinished() && job.state != JobState::Active));
     }
     Ok(deleted.iter().all(|job| may_delete.contains(&work_version(job))))

@@ -2,7 +2,9 @@
 //! unfinished jobs finds them all.
 
 use crate::{Client, DEPENDENCIES_MAX, JobList, Row, parse, refresh_limit};
-use onceover_backend::{Error, JobState, Key, KeyKind, Omission, Owner, Page, Pages, QueueName, async_trait};
+use onceover_backend::{
+    Error, ErrorKind, JobState, Key, KeyKind, Omission, Owner, Page, Pages, QueueName, async_trait,
+};
 use serde_json::json;
 use std::collections::{HashSet, VecDeque};
 
@@ -102,11 +104,25 @@ impl KeyPages {
 
 /// Returns a key with its current owner, or `None` if the key is free.
 pub async fn find(client: &Client, queue: &str, key: &str, dependencies_max: usize) -> Result<Option<Key>, Error> {
-    let Some(id) = owner_id(client, queue, key).await? else { return Ok(None) };
-    let Some(owner) = client.row(&id).await? else { return Ok(None) };
+    let Some(owner) = read_owner(client, queue, key).await? else { return Ok(None) };
     let Some(mut key) = held_key(&owner, key, client.now().await?) else { return Ok(None) };
     client.find_blocker(&mut key, dependencies_max).await?;
     Ok(Some(key))
+}
+
+/// An owner that is replaced between the two reads is missing, although its key is still held.
+async fn read_owner(client: &Client, queue: &str, key: &str) -> Result<Option<Row>, Error> {
+    const ATTEMPTS_MAX: usize = 20;
+    let mut missing = None;
+    for _ in 0..ATTEMPTS_MAX {
+        let id = owner_id(client, queue, key).await?;
+        let Some(id) = id.filter(|id| missing.as_ref() != Some(id)) else { return Ok(None) };
+        if let Some(owner) = client.row(&id).await? {
+            return Ok(Some(owner));
+        }
+        missing = Some(id);
+    }
+    Err(Error::new(ErrorKind::Other, format!("The owner of key `{key}` kept changing while it was read. Try again.")))
 }
 
 /// Reads keys and job IDs again, and returns them in the same order.
