@@ -10,6 +10,7 @@ from conformance.test_saved_jobs import copies, in_queue, on, run
 from conformance.test_saved_local import DEFERRING, LARGE, REPLACING, push, saved
 from kit.assertions import PATIENCE_S, contains
 from kit.prompt import Prompt
+from kit.proxy import Disconnect
 from kit.rest import Client
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
@@ -141,6 +142,23 @@ def test_an_owner_that_is_replaced_while_it_is_read_does_not_free_its_key(t):
     t.proxy.on_request = on_request
     run(*in_queue(t, "add", "--key", "k", "--replace", "--data", "{}", "--yes"))
     assert [row["id"] for row in copies(t.address)] == [jobs[1]]
+
+
+@on("bunqueue")
+def test_a_copy_is_kept_if_the_server_goes_down_after_the_replace(t):
+    first = replace(t, "first")
+    sent = []
+
+    def on_request(chunk):
+        if sent:
+            raise Disconnect
+        if b"\xa4PUSH" in chunk:
+            sent.append(chunk)
+
+    t.proxy.on_request = on_request
+    Prompt(*in_queue(t, "replay", first)).confirm()
+    t.proxy.on_request = None
+    assert (t.server.state("q", first), [row["id"] for row in copies(t.address)]) == (None, [first])
 
 
 def test_the_preview_says_that_a_replaced_payload_is_too_large_to_save(broker):

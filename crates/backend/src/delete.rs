@@ -7,7 +7,7 @@ use crate::saved::{Fate, ListOrder};
 use crate::saving::Saved;
 use crate::{
     AddJob, AddResult, Backend, Capability, CleanBatch, Cleaned, Decision, Deletions, Error, ErrorKind, Guarded, Job,
-    JobChange, JobState, Key, ListedJob, Outcome, Purge, QueueName, Result, Target,
+    JobChange, JobState, Key, ListedJob, Outcome, Purge, QueueName, Result, System, Target,
 };
 use onceover_engine::model::key::{self, DecisionCode};
 use serde_json::Value;
@@ -159,7 +159,7 @@ impl Guarded {
         if has_leftover {
             jobs.pop();
         }
-        let mut outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome_of_add(job, &added)).collect();
+        let mut outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome_of_add(self.system(), job, &added)).collect();
         if has_leftover && let Ok(remaining) = self.deferred_add_of(plan).await {
             outcomes.push(if remaining.is_some() { Outcome::Stale } else { Outcome::Applied });
         }
@@ -182,11 +182,13 @@ pub(crate) struct WorkAtRisk {
     has_leftover: bool,
 }
 
-fn outcome_of_add(job: &Job, added: &AddResult) -> Outcome {
+fn outcome_of_add(system: System, job: &Job, added: &AddResult) -> Outcome {
     match (job.state, &added.decision) {
         (JobState::Gone, Decision::Deferred | Decision::DeferredUpdated)
         | (JobState::Failed, Decision::Created | Decision::Replaced) => Outcome::Applied,
         (_, Decision::Replaced) if added.replaced.as_ref().is_none_or(|id| *id == job.id) => Outcome::Applied,
+        // bunqueue's decision is inferred from later reads, and is `Created` if they fail.
+        (_, Decision::Created) if system == System::Bunqueue => Outcome::Unknown(String::new()),
         (_, Decision::Unknown) => Outcome::Unknown(String::new()),
         _ => Outcome::Stale,
     }

@@ -73,7 +73,7 @@ impl Guarded {
         Guarded { access: Mutex::new(WriteAccess::Always), is_in_process: true, ..Guarded::new(backend) }
     }
 
-    /// Returns how many jobs are saved or purged at a time.
+    /// Returns how many copies are measured or read at a time.
     pub(crate) fn removal_batch_size(&self) -> usize {
         if self.is_local_engine() { crate::budget::ENGINE_BATCH_SIZE } else { crate::budget::BATCH_SIZE }
     }
