@@ -27,7 +27,7 @@ def following(t, queue):
 
 
 def finish_first_scan(t, adds):
-    """The first scan follows each queue from the moment it finds it, so only later scans report a new queue's first add."""
+    """Waits until the command reports a new queue's first add."""
     numbers = itertools.count()
 
     def reports_first_add():

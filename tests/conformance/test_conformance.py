@@ -4,6 +4,9 @@ To add a case, write a function with `@case` in a `cases_*.py` file. To add a se
 """
 import contextlib
 import importlib
+import json
+import subprocess
+import threading
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -13,6 +16,8 @@ from conformance.driver_bull import Bull
 from conformance.drivers import BullMq, Bunqueue, Driver, Onceover, OnceoverLink
 from conformance.networks import BullMqCluster, BullMqSentinel, cut_reads
 from conformance.session import CASES, RefusalVerified, Session
+from kit.assertions import until
+from kit.broker import BARE_ENV, program
 from kit.proxy import Proxy
 
 
@@ -63,3 +68,32 @@ def run_case(server, case, running, broker):
 @pytest.mark.parametrize(("server", "case"), combinations(SERVERS))
 def test_case(server, case, running, broker):
     run_case(server, case, running, broker)
+
+
+def test_adds_during_a_slow_search_for_queues_are_followed(running):
+    """With this latency, the search reaches one node in each step. Each of these queues is on another node."""
+    cluster = running(BullMqCluster, "bullmq5")
+    cluster.clear()
+    queues = ["{a}", "{b}", "{c}"]
+    for queue in queues:
+        cluster.add(queue)
+    found = set()
+    expected = []
+    adds = []
+
+    def add_during_search(chunk):
+        found.update(queue for queue in queues if queue.encode() in chunk)
+        if len(found) == len(queues) and not expected:
+            expected.extend((queue, cluster.add(queue)) for queue in queues)
+
+    with Proxy(cluster.port, add_during_search, 0.05, cluster.announced) as proxy:
+        command = [program(), "adds", cluster.address(port=proxy.port), "--follow", "--json"]
+        with subprocess.Popen(command, env=BARE_ENV, stdout=subprocess.PIPE) as follower:
+            reader = threading.Thread(target=lambda: adds.extend(map(json.loads, follower.stdout)))
+            reader.start()
+            try:
+                until("each add is printed", lambda: len(adds) >= len(queues))
+            finally:
+                follower.terminate()
+                reader.join()
+    assert sorted((add["queue"], add["job"]) for add in adds) == expected

@@ -35,6 +35,8 @@ const BUSY_PERIOD: Duration = Duration::from_secs(30);
 pub struct LiveAdds {
     finder: Rediscovery,
     started_at: Instant,
+    /// Whether the search for queues has had its first step.
+    has_searched: bool,
     checked_at: Instant,
     queues: Vec<QueueTail>,
     rotation: Rotation,
@@ -52,7 +54,7 @@ struct QueueTail {
     last_id: (u64, u64),
     /// The ID counter at the last read.
     counter: Option<u64>,
-    /// Whether the queue was found after the first scan and has not been read yet.
+    /// Whether the queue is followed from before it was found, and has not been read yet.
     is_new: bool,
     /// Whether the stream may have unread entries.
     is_due: bool,
@@ -77,6 +79,7 @@ impl LiveAdds {
         LiveAdds {
             finder: Rediscovery::new(discovery),
             started_at: Instant::now(),
+            has_searched: false,
             checked_at: Instant::now(),
             queues: Vec::new(),
             rotation: Rotation::default(),
@@ -99,9 +102,14 @@ impl LiveAdds {
             self.check_counters().await?;
             self.checked_at = Instant::now();
         }
+        let is_late = std::mem::replace(&mut self.has_searched, true);
         self.finder.advance().await?;
         while let Some(found) = self.finder.found.front() {
-            self.queues.extend(open(found, self.started_at).await?);
+            let mut tails = open(found, self.started_at).await?;
+            if is_late && !found.is_new {
+                rewind_changed(&found.conn, &mut tails, self.started_at).await?;
+            }
+            self.queues.extend(tails);
             self.finder.found.pop_front();
         }
         self.keep_capturing().await?;
@@ -170,8 +178,7 @@ async fn open(Found { conn, queues, is_new }: &Found, started_at: Instant) -> Re
         }
     }
     if *is_new {
-        let running_ms = started_at.elapsed().as_millis() as u64;
-        let from = crate::now(conn).await?.unsigned_abs().saturating_sub(running_ms);
+        let from = server_time_of(conn, started_at).await?;
         return Ok(followed.into_iter().map(|keyspace| QueueTail::new(conn, keyspace, from, true)).collect());
     }
     // A counter that is the same before and after the clock is read belongs to that time.
@@ -189,6 +196,32 @@ async fn open(Found { conn, queues, is_new }: &Found, started_at: Instant) -> Re
         });
     }
     Ok(tails)
+}
+
+/// Follows the queues that have had events since the reader started from that time instead. The first scan can find a queue after the
+/// caller has read its past adds, and neither list would have the adds in between.
+async fn rewind_changed(conn: &Connection, tails: &mut [QueueTail], started_at: Instant) -> Result<(), Error> {
+    if tails.is_empty() {
+        return Ok(());
+    }
+    let from = server_time_of(conn, started_at).await?;
+    for Group { members, .. } in
+        probe::groups(tails.iter().enumerate().map(|(index, tail)| (index, conn, &tail.keyspace)))
+    {
+        let queues: Vec<_> = members.iter().map(|index| (&tails[*index].keyspace, from.cast_signed())).collect();
+        let changed = probe::have_events(conn, &queues).await?;
+        for (position, index) in members.into_iter().enumerate() {
+            if changed.as_ref().is_none_or(|changed| changed[position]) {
+                tails[index] = QueueTail::new(conn, &tails[index].keyspace, from, true);
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn server_time_of(conn: &Connection, instant: Instant) -> Result<u64, Error> {
+    let elapsed_ms = instant.elapsed().as_millis() as u64;
+    Ok(crate::now(conn).await?.unsigned_abs().saturating_sub(elapsed_ms))
 }
 
 async fn read_counters(conn: &Connection, queues: &[&Keyspace]) -> Result<Vec<Option<u64>>, Error> {
