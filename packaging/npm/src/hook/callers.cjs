@@ -7,6 +7,7 @@ const { fileURLToPath, pathToFileURL } = require('node:url');
 const { settings } = require('./run.cjs');
 const { isDependency, userFrames } = require('./shared.cjs');
 
+const { captureStackTrace } = Error;
 const IS_BUN = 'bun' in process.versions;
 const CALLERS_MAX = 5;
 const STACK_FRAMES_MAX = 30;
@@ -78,6 +79,15 @@ function setStackLimit(limit) {
   }
 }
 
+/** @param {any} formatter */
+function setFormatter(formatter) {
+  try {
+    Error.prepareStackTrace = formatter;
+  } catch {
+    // The program has frozen `Error`.
+  }
+}
+
 /** @param {string} path */
 function readSourceMap(path) {
   try {
@@ -144,6 +154,37 @@ function siteOf(stack, callee) {
   return node.site;
 }
 
+/** Sets up `Error` for a capture, and returns the program's settings. */
+function beginCapture() {
+  const program = { limit: Error.stackTraceLimit, formatter: Error.prepareStackTrace };
+  setStackLimit(STACK_FRAMES_MAX);
+  // Bun formats every stack, so there the text is the cheapest key.
+  setFormatter(IS_BUN ? undefined : findStack);
+  return program;
+}
+
+/**
+ * Restores the program's formatter, and describes the captured stack.
+ * @param {ReturnType<typeof beginCapture>} program
+ * @param {Function} callee
+ */
+function endCapture({ limit, formatter }, callee) {
+  try {
+    let stack;
+    try {
+      stack = holder.stack;
+    } finally {
+      setFormatter(formatter);
+    }
+    return siteOf(stack, callee);
+  } catch {
+    return JSON.stringify({ run: settings.run });
+  } finally {
+    // Makes room for the frames of the method and of its handler.
+    setStackLimit(limit > 0 ? limit + 2 : limit);
+  }
+}
+
 /**
  * Makes a method that describes its callers, as the JSON that the broker reads. It captures the stack itself and does little else,
  * because a capture takes longer with each frame and with each variable in a frame.
@@ -152,30 +193,14 @@ function siteOf(stack, callee) {
  */
 function withCallSite(handle) {
   return function method(...args) {
-    const { stackTraceLimit, prepareStackTrace } = Error;
-    let site;
+    const program = beginCapture();
     try {
-      Error.stackTraceLimit = STACK_FRAMES_MAX;
-      let stack;
-      try {
-        // Bun formats every stack, so there the text is the cheapest key.
-        Error.prepareStackTrace = IS_BUN ? /** @type {any} */ (undefined) : findStack;
-        Error.captureStackTrace(holder, method);
-        stack = holder.stack;
-      } finally {
-        Error.prepareStackTrace = prepareStackTrace;
-      }
-      site = siteOf(stack, method);
-    } catch {
-      // For example, the program has frozen `Error`.
-      site = JSON.stringify({ run: settings.run });
-    }
-    try {
-      // Makes room for the frames of this method and of `handle`.
-      setStackLimit(stackTraceLimit > 0 ? stackTraceLimit + 2 : stackTraceLimit);
-      return handle(this, args, site);
+      captureStackTrace(holder, method);
+      return handle(this, args, endCapture(program, method));
     } finally {
-      setStackLimit(stackTraceLimit);
+      // The formatter is still ours if the stack overflowed during the capture.
+      setFormatter(program.formatter);
+      setStackLimit(program.limit);
     }
   };
 }

@@ -28,6 +28,25 @@ function claim(target) {
 }
 
 /**
+ * BullMQ wraps its client in a proxy, which is slow to read.
+ * @type {WeakMap<object, any>}
+ */
+const clientOptions = new WeakMap();
+
+/**
+ * Returns the options of a client, unless it connects to a cluster.
+ * @param {any} client
+ */
+function optionsOf(client) {
+  let options = clientOptions.get(client);
+  if (!options && !client.isCluster) {
+    options = client.options;
+    clientOptions.set(client, options);
+  }
+  return options;
+}
+
+/**
  * @param {(producer: any) => any} clientOf Returns a client of ioredis or node-redis.
  * @param {(producer: any) => string | undefined} prefixOf
  * @returns {Library}
@@ -35,8 +54,8 @@ function claim(target) {
 function redisLibrary(clientOf, prefixOf) {
   /** @type {(producer: any) => Address | undefined} */
   const address = (producer) => {
-    const { options, isCluster } = clientOf(producer);
-    if (isCluster || options.path || options.sentinels || options.Connector) return undefined;
+    const options = optionsOf(clientOf(producer));
+    if (!options || options.path || options.sentinels || options.Connector) return undefined;
     return options.socket ? { host: 'localhost', ...options.socket, db: options.database } : options;
   };
   return {
