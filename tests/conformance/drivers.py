@@ -252,8 +252,8 @@ class Bunqueue(Protocol):
 
     unsupported = Protocol.unsupported | {"pastAdds", "cleanUnfinished", "addClient", "duplicatePayloads"}
 
-    def __init__(self, stack):
-        self.server = stack.enter_context(Server())
+    def __init__(self, stack, postgres=None):
+        self.server = stack.enter_context(Server(postgres))
         super().__init__(self.server.wire, self.server.port)
 
     def take(self, queue):

@@ -2,15 +2,17 @@
 import contextlib
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
+from threading import Event
+from types import SimpleNamespace
 
 import pytest
 
 from conformance.drivers import HOUR, BullMq
-from conformance.test_saved_jobs import copies, in_queue, on, run
+from conformance.test_saved_jobs import copies, in_queue, on, run, stored, undo
 from conformance.test_saved_local import DEFERRING, LARGE, REPLACING, push, saved
 from kit.assertions import PATIENCE_S, contains
 from kit.prompt import Prompt
-from kit.proxy import Disconnect
+from kit.proxy import Disconnect, Proxy
 from kit.rest import Client
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
@@ -125,8 +127,79 @@ def test_bunqueue_is_checked_again_after_the_copy(t, monkeypatch, tmp_path):
 
 
 @on("bunqueue")
-def test_bunqueue_reports_a_job_that_arrives_after_the_last_check(t):
-    _, error, late = confirm_with_race(t, ["replay", replace(t, "first")], lambda: replace(t, "late"))
+@pytest.mark.parametrize("change", ["replaced", "edited", "taken", "paused"])
+def test_bunqueue_saves_a_job_that_arrives_after_the_last_check(t, change):
+    def race():
+        job = edit(t, first) if change == "edited" else replace(t, "late", priority=3)
+        for _ in range(10):
+            t.server.add("q")
+        return job, stored(t, job)
+
+    first = replace(t, "first")
+    for _ in range(20):
+        t.server.add("q")
+    if change == "taken":
+        t.server.release("q", "k")
+    if change == "paused":
+        t.server.wire.call("Pause", queue="q")
+    code, error, (late, add) = confirm_with_race(t, ["replay", first], race)
+    assert (code, "No copy" in error, f"{first}` was deleted" in error) == (0, False, late == first)
+    assert [(row["id"], row["data"], row["saved"]["isConfirmed"]) for row in copies(t.address)] == [(late, {"v": "late"}, True)]
+    [back] = undo(error)
+    assert stored(t, back["job"]) == add
+
+
+@on("bunqueue")
+def test_bunqueue_saves_a_job_that_arrives_during_a_large_add(t):
+    class SplittingProxy(Proxy):
+        """Holds back the end of the add until the server has responded to a read before it."""
+
+        def _serve(self, client, server):
+            def sendall(chunk):
+                start, marker, end = chunk.partition(b"the end")
+                has_response.clear()
+                server.sendall(start)
+                if marker:
+                    has_response.wait(PATIENCE_S)
+                    late.append(replace(t, "late"))
+                    server.sendall(marker + end)
+
+            super()._serve(client, SimpleNamespace(sendall=sendall, recv=server.recv, shutdown=server.shutdown))
+
+    late = []
+    has_response = Event()
+    first = replace(t, "x" * 10_000 + "the end")
+    with SplittingProxy(t.server.port, on_response=lambda _: has_response.set()) as proxy:
+        run("replay", t.address.replace(f":{t.proxy.port}", f":{proxy.port}"), "--queue", "q", first, "--yes")
+    assert [(row["id"], row["data"]) for row in copies(t.address)] == [(*late, {"v": "late"})]
+
+
+@on("bunqueue")
+@pytest.mark.parametrize("ending", ["fail", "complete", "state"])
+def test_bunqueue_saves_a_job_that_fails_just_before_its_id_is_reused(t, ending):
+    job = t.server.add_in_state("q", "active", jobId="same")
+    confirm_with_race(t, ["replay", job], lambda: getattr(t.server, ending)("q", job))
+    assert [(row["id"], row["state"]) for row in copies(t.address)] == ([(job, "failed")] if ending == "fail" else [])
+
+
+@on("bunqueue")
+def test_bunqueue_does_not_list_a_late_job_that_has_started(t):
+    def race():
+        t.server.add("q", key="k", replace=True)
+        return t.server.take("q")
+
+    _, error, late = confirm_with_race(t, ["replay", replace(t, "first")], race)
+    assert (t.server.state("q", late), "No copy" in error, copies(t.address)) == ("active", False, [])
+
+
+@on("bunqueue")
+def test_bunqueue_names_a_late_job_that_a_burst_hides(t):
+    def race():
+        job = replace(t, "late")
+        t.server.wire.call("PUSHB", queue="q", jobs=[{"data": {}}] * 300)
+        return job
+
+    _, error, late = confirm_with_race(t, ["replay", replace(t, "first")], race)
     contains(error, "No copy was saved of 1 removed job", late)
     assert copies(t.address) == []
 

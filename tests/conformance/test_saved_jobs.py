@@ -350,3 +350,33 @@ def test_the_local_broker_lists_each_removed_job_once(broker, file, queue):
     assert [row["data"] for row in rows("jobs", *local)] == ["secret-c", "secret-b", "secret-a"]
     broker.rpc({"type": "clearLog"})
     assert not any(b"secret-" in path.read_bytes() for path in file.parent.iterdir())
+
+
+@on("bullmq", "bunqueue", "onceover")
+def test_commands_lead_to_the_copy_of_a_removed_job(t):
+    job = t.server.add("q", {"v": "first"}, jobId="same")
+    output = run(*in_queue(t, "remove", job, "--yes")).stderr
+    contains(output, copies(t.address)[0]["saved"]["change"])
+    contains(run(*in_queue(t, "jobs", "--id", job), code=3).stderr, "add --removed")
+    assert "--removed" not in run(*in_queue(t, "jobs", "--id", "other"), code=3).stderr
+    contains(run(*in_queue(t, "replay", job), code=3).stderr, "--add" if isinstance(t.server, Onceover) else "--removed")
+    t.server.add("q", {"v": "second"}, jobId="same")
+    contains(run(*in_queue(t, "replay", "--removed", job), code=3).stderr, "remove the other job")
+    run(*in_queue(t, "remove", job, "--yes"))
+    undo(output)
+    assert t.server.data("q", job) == {"v": "first"}
+
+
+@on("bunqueue", "onceover")
+def test_a_reused_id_names_the_queue_of_the_failed_job(t):
+    t.server.add_in_state("other", "failed", jobId="same")
+    output = run(*in_queue(t, "add", "--job-id", "same", "--data", "{}", "--yes")).stderr
+    contains(output, "with that ID in `other`", "--queue other")
+
+
+@on("bunqueue")
+def test_a_new_payload_is_not_called_older(t):
+    job = t.server.add_in_state("q", "completed", key="k", replace=True)
+    t.server.add("q", key="k", replace=True)
+    contains(run(*in_queue(t, "replay", job), code=1).stderr, "older payload")
+    assert "older payload" not in run(*in_queue(t, "replay", job, "--data", '"new"', "--yes")).stderr

@@ -31,21 +31,26 @@ pub struct AddReport {
 impl AddReport {
     /// The message names the planned losses that the decision confirms.
     fn new(result: AddResult, losses: &[Loss]) -> AddReport {
+        let describe_owner = |id: &str| format!(" Job {} was deleted.", code(id));
         let deleted = losses.iter().filter_map(|loss| match (loss, &result.decision) {
-            (Loss::Owner(id) | Loss::OwnerUnderRule(id), Decision::Replaced) => {
-                Some(format!(" Job {} was deleted.", code(id)))
+            (Loss::Owner(id) | Loss::OwnerUnderRule(id), Decision::Replaced) if result.replaced.is_none() => {
+                Some(describe_owner(id))
             }
             (Loss::DeferredAdd(_), Decision::Deferred | Decision::DeferredUpdated) => {
                 Some(" The earlier deferred add was overwritten.".to_owned())
             }
-            (Loss::FinishedJob(_, state), Decision::Created | Decision::Replaced) => {
+            (Loss::FinishedJob(_, state, _), Decision::Created | Decision::Replaced) => {
                 Some(format!(" The {} job with that ID was deleted.", state.as_str()))
             }
             (Loss::KeyTtl, Decision::ExistingKey) => Some(" The key no longer has a TTL.".to_owned()),
             _ => None,
         });
+        let mut message = add_result_sentence(&result);
+        message.extend(deleted);
+        message.extend(result.replaced.as_deref().map(describe_owner));
+        message.extend(result.note.map(|note| format!(" {note}")));
         AddReport {
-            message: add_result_sentence(&result) + &deleted.collect::<String>(),
+            message,
             is_created: matches!(result.decision, Decision::Created | Decision::Replaced),
             is_deferred: matches!(result.decision, Decision::Deferred | Decision::DeferredUpdated),
             result,
@@ -204,7 +209,12 @@ async fn plan_original(backend: &Guarded, original: OriginalAdd, payload: Option
             summary += &format!(" {}", visible_sentence(&caveat.to_string()));
         }
     }
-    let warnings = Warnings::read(backend, &plan, true).await?;
+    let mut warnings = Warnings::read(backend, &plan, true).await?;
+    // These two describe the original payload.
+    if payload.is_some_and(|payload| payload != original.request.job.data) {
+        warnings.older = None;
+        warnings.redundant = None;
+    }
     if let Some(note) = &warnings.redundant {
         summary += &format!(" {note}");
     }

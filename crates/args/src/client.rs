@@ -216,7 +216,7 @@ pub(crate) enum ClientCommand {
             r#"add emails --data '{"to": "ada@example.com"}' --key welcome-ada --ttl 10m"#,
             "add redis://localhost:6379 orders --data - --job-id order-42 --yes",
         ],
-        None,
+        Some("Nothing was added, because the job that the add would replace changed after the preview"),
     ))]
     #[command(mut_arg("no_save", |arg| arg.hide(false)))]
     Add(AddArgs),

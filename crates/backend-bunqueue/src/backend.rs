@@ -62,7 +62,7 @@ impl BrokerBackend {
                         // A cached owner would hide that its ID was reused.
                         self.client.evict(&owner.id);
                     }
-                    let current = bunqueue::keys::find(&self.client, &key.queue.name, &key.key, 0).await?;
+                    let current = bunqueue::keys::find_again(&self.client, key, 0).await?;
                     outcomes.push(self.client.release(key, current).await?);
                 }
             }

@@ -3,7 +3,7 @@
 use crate::address::{Address, Security};
 use crate::identity::{Identity, Pin};
 use crate::link::Link;
-use crate::pipeline;
+use crate::pipeline::{self, Pipelined};
 use crate::rate_limit;
 use crate::response::{Response, classify, is_rate_limited};
 use crate::subscription::Subscription;
@@ -63,9 +63,10 @@ pub(crate) enum Command<'a> {
     },
 }
 
-/// A response, and its body if the request was [`Command::Packed`].
-struct Received {
-    tree: Value,
+/// A response, and its body if the request was sent as MessagePack.
+#[derive(Clone)]
+pub(crate) struct Received {
+    pub(crate) tree: Value,
     body: Bytes,
 }
 
@@ -170,6 +171,16 @@ impl Connection {
         commands: &[&[u8]],
         keep_waiting: &(dyn Fn() -> bool + Sync),
     ) -> Result<Vec<Option<Response>>, Error> {
+        let responses = self.send_all_with_bodies(commands, keep_waiting).await?;
+        Ok(responses.into_iter().map(|received| received.map(|received| received.response)).collect())
+    }
+
+    /// Sends commands like [`Connection::send_all`], and also returns the body of each response.
+    pub(crate) async fn send_all_with_bodies(
+        &self,
+        commands: &[&[u8]],
+        keep_waiting: &(dyn Fn() -> bool + Sync),
+    ) -> Result<Vec<Option<Pipelined>>, Error> {
         let lost = |error| {
             Error::new(ErrorKind::Unreachable, format!("The connection to {} was lost: {error}.", self.endpoint()))
         };
@@ -182,7 +193,9 @@ impl Connection {
         if responses.iter().any(Option::is_none) && keep_waiting() {
             return Err(rate_limit::error());
         }
-        responses.into_iter().map(|response| response.map(classify).transpose()).collect()
+        let classified =
+            |(position, Received { tree, body })| Ok(Pipelined { response: classify(tree)?, body, position });
+        responses.into_iter().map(|response| response.map(classified).transpose()).collect()
     }
 
     /// Subscribes to a queue's events on a separate TCP connection.
@@ -364,8 +377,8 @@ async fn exchange_tcp(
     Ok((Transport::Tcp(stream, frames), response))
 }
 
-pub(crate) async fn read_response(stream: &mut Stream, frames: &mut FrameDecoder) -> io::Result<Value> {
-    read_frame(stream, frames, to_json_value).await
+pub(crate) async fn read_with_body(stream: &mut Stream, frames: &mut FrameDecoder) -> io::Result<Received> {
+    read_frame(stream, frames, |body| Received { tree: to_json_value(body), body: Bytes::copy_from_slice(body) }).await
 }
 
 async fn read_frame<T>(stream: &mut Stream, frames: &mut FrameDecoder, parse: impl Fn(&[u8]) -> T) -> io::Result<T> {

@@ -82,9 +82,13 @@ impl Client {
     }
 
     async fn read_copy(&self, listed: &Job, as_json: bool) -> CopyRead {
-        let Some(PackedRecord { record, data }) = self.connection.read_record(&listed.id, as_json).await? else {
-            return Ok(None);
-        };
+        match self.connection.read_record(&listed.id, as_json).await? {
+            Some(record) => self.copy_of(record).await,
+            None => Ok(None),
+        }
+    }
+
+    pub(crate) async fn copy_of(&self, PackedRecord { record, data }: PackedRecord) -> CopyRead {
         let Some(job) = parse::job(&record) else { return Ok(None) };
         // A record lacks Onceover's own deduplication options.
         let has_more_options = self.kind == ServerKind::Onceover && job.key.is_some();

@@ -71,7 +71,7 @@ use crate::links::LinkCache;
 use onceover_backend::{BoxFuture, Error, ErrorKind, IdentityCheck};
 use parking_lot::{Mutex, MutexGuard};
 use serde_json::json;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// The server implementation, as reported in the response to `Hello`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,6 +87,7 @@ pub struct Client {
     cache: Arc<Mutex<Cache>>,
     links: Arc<LinkCache>,
     kind: ServerKind,
+    uses_postgres: Arc<OnceLock<bool>>,
     title: String,
     version: Option<String>,
 }
@@ -123,6 +124,7 @@ impl Client {
                 cache: Arc::default(),
                 links: Arc::default(),
                 kind,
+                uses_postgres: Arc::default(),
                 title,
                 version,
             })

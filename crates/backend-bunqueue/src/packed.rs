@@ -6,7 +6,7 @@ use crate::connection::{Command, Connection};
 use crate::response::Response;
 use bytes::{Bytes, BytesMut};
 use onceover_backend::{Error, ErrorKind};
-use onceover_wire::json::{from_json, write_json};
+use onceover_wire::json::{from_json, to_json_value, write_json};
 use onceover_wire::msgpack::{Raw, Value as Packed};
 use serde_json::{Value, json};
 
@@ -68,7 +68,21 @@ impl Connection {
     }
 }
 
-fn pack(value: &Value) -> BytesMut {
+/// Returns the jobs in a MessagePack response to `GetJob` or `GetJobs`.
+pub(crate) fn records_in(body: &Bytes) -> Vec<PackedRecord> {
+    let Ok(response) = Raw::parse_response(body) else { return Vec::new() };
+    let mut jobs = Vec::from_iter(field(response, "job"));
+    if let Some(Packed::Array(listed)) = field(response, "jobs").map(|jobs| jobs.value()) {
+        jobs.extend(listed.iter());
+    }
+    let record = |job: Raw<'_>| PackedRecord {
+        record: to_json_value(job.bytes()),
+        data: Ok(field(job, "data").map(|data| body.slice_ref(data.bytes()))),
+    };
+    jobs.into_iter().map(record).collect()
+}
+
+pub(crate) fn pack(value: &Value) -> BytesMut {
     let mut bytes = BytesMut::new();
     write_json(&mut bytes, value);
     bytes

@@ -1,24 +1,31 @@
 //! Sends many commands in one round trip. bunqueue responds in any order, so each command carries its index as `reqId`.
 
-use crate::connection::{read_response, with_timeout};
-use crate::response::is_rate_limited;
+use crate::connection::{Received, read_with_body, with_timeout};
+use crate::response::{Response, is_rate_limited};
 use crate::transport::Stream;
-use bytes::{BufMut, BytesMut};
+use bytes::{BufMut, Bytes, BytesMut};
 use onceover_backend::budget::Backoff;
 use onceover_wire::frame::{FrameDecoder, write_frame};
 use onceover_wire::json::write_json;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::collections::BTreeSet;
 use std::io;
 use tokio::io::AsyncWriteExt;
 
-/// Returns the response to each command, or `None` for one that the rate limit still refused when the waiting ended.
+pub(crate) struct Pipelined {
+    pub response: Response,
+    pub body: Bytes,
+    /// How many responses arrived before this one, in the same round trip.
+    pub position: usize,
+}
+
+/// Returns the position and response of each command, or `None` for one that the rate limit still refused when the waiting ended.
 pub async fn run(
     stream: &mut Stream,
     frames: &mut FrameDecoder,
     commands: &[&[u8]],
     keep_waiting: &(dyn Fn() -> bool + Sync),
-) -> io::Result<Vec<Option<Value>>> {
+) -> io::Result<Vec<Option<(usize, Received)>>> {
     let mut responses = vec![None; commands.len()];
     let (mut backoff, mut window) = (Backoff::default(), commands.len());
     loop {
@@ -35,9 +42,10 @@ pub async fn run(
         with_timeout(stream.write_all(&out)).await?;
         with_timeout(stream.flush()).await?;
         let mut accepted = 0;
-        for (index, response) in read_responses(stream, frames, &pending).await? {
-            if !is_rate_limited(&response) {
-                (responses[index], accepted) = (Some(response), accepted + 1);
+        for (position, (index, response)) in read_responses(stream, frames, &pending).await?.into_iter().enumerate() {
+            if !is_rate_limited(&response.tree) {
+                responses[index] = Some((position, response));
+                accepted += 1;
             }
         }
         if accepted > 0 {
@@ -59,15 +67,15 @@ async fn read_responses(
     stream: &mut Stream,
     frames: &mut FrameDecoder,
     ids: &[usize],
-) -> io::Result<Vec<(usize, Value)>> {
+) -> io::Result<Vec<(usize, Received)>> {
     let mut pending: BTreeSet<usize> = ids.iter().copied().collect();
     let (mut responses, mut without_id) = (Vec::new(), Vec::new());
     for _ in ids {
-        let response = with_timeout(read_response(stream, frames)).await?;
-        match response["reqId"].as_str().and_then(|id| id.parse().ok()) {
+        let response = with_timeout(read_with_body(stream, frames)).await?;
+        match response.tree["reqId"].as_str().and_then(|id| id.parse().ok()) {
             Some(id) if pending.remove(&id) => responses.push((id, response)),
             // The server cannot return the ID of a command that it fails to decode.
-            None if response["ok"] == false => without_id.push(response),
+            None if response.tree["ok"] == false => without_id.push(response),
             _ => return Err(io::Error::other("a response matches no request")),
         }
     }

@@ -1,6 +1,7 @@
 //! Builds and sends the `PUSH` command of an add or a replay.
 
 use crate::edit::merged;
+use crate::response::Response;
 use crate::{Client, ServerKind, parse};
 use bytes::{BufMut, Bytes, BytesMut};
 use onceover_backend::{
@@ -154,14 +155,7 @@ impl Client {
 
     /// Sends an add at most once, and returns the server's response, or `None` if `mayDelete` has stopped the add.
     pub async fn push(&self, push: &Push) -> Result<Option<Value>, Error> {
-        match self.connection.execute_packed("PUSH", &push.encode()).await? {
-            Err(rejection) if rejection.is_extended() => Err(Error::new(
-                ErrorKind::Other,
-                "The add was rejected, because the job that holds the key is no longer waiting. The key's TTL was reset.",
-            )),
-            Err(rejection) if rejection.is_unexpected_deletion() => Ok(None),
-            response => Ok(Some(response?)),
-        }
+        push_result(self.connection.execute_packed("PUSH", &push.encode()).await?)
     }
 
     /// Converts JSON to MessagePack. Fields keep their order, and an integer that cannot be stored exactly is an error.
@@ -175,6 +169,18 @@ impl Client {
             invalid(format!("{} would round the number {digits}. Send it as a string instead", self.title))
         })?;
         Ok(packed.freeze())
+    }
+}
+
+/// See [`Client::push`].
+pub(crate) fn push_result(response: Response) -> Result<Option<Value>, Error> {
+    match response {
+        Err(rejection) if rejection.is_extended() => Err(Error::new(
+            ErrorKind::Other,
+            "The add was rejected, because the job that holds the key is no longer waiting. The key's TTL was reset.",
+        )),
+        Err(rejection) if rejection.is_unexpected_deletion() => Ok(None),
+        response => Ok(Some(response?)),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Searches a queue's unfinished jobs for deduplication keys. The protocol lists jobs only with their payloads.
 
 use crate::bunqueue::keys::owner_id;
+use crate::bunqueue::postgres;
 use crate::change::key_taken;
 use crate::page_size::size_of_value;
 use crate::{Client, ServerKind, job_list, parse};
@@ -34,6 +35,8 @@ impl Client {
                 && (owner == twin || self.is_unfinished(&owner).await?)
             {
                 search.refuse(key, key_taken(&owner));
+            } else if postgres::is_in_use(self).await? {
+                search.refuse(key, key_taken(&twin));
             }
         }
         Ok(())

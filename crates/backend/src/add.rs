@@ -171,7 +171,7 @@ impl AddsMode {
 }
 
 /// The result of an add or a replay.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct AddResult {
     pub decision: Decision,
     /// The ID of the created or existing job.
@@ -180,10 +180,24 @@ pub struct AddResult {
     pub logged: Option<(u64, String)>,
     /// The ID of the replaced job, from a server that may not have checked [`AddRequest::may_delete`](crate::AddRequest::may_delete).
     pub replaced: Option<String>,
+    /// Whether such a server has shown that `replace` deleted nothing.
+    pub has_kept_owner: bool,
+    /// [`Guarded`](crate::Guarded) takes and saves these.
+    pub late_copies: Vec<crate::saved::LateCopy>,
+    /// Says how the stored job differs from the request.
+    pub note: Option<&'static str>,
 }
 
 impl AddResult {
     pub fn new(decision: Decision, job: String) -> AddResult {
-        AddResult { decision, job, logged: None, replaced: None }
+        AddResult {
+            decision,
+            job,
+            logged: None,
+            replaced: None,
+            has_kept_owner: false,
+            late_copies: Vec::new(),
+            note: None,
+        }
     }
 }

@@ -20,11 +20,11 @@ pub enum Loss {
     /// `keepLastIfActive` overwrites the deferred add that has this [`Key::deferred_version`](crate::Key::deferred_version).
     #[strum(to_string = "The add overwrites a deferred add, whose payload has not run.")]
     DeferredAdd(Option<String>),
-    /// The new job takes the ID of this finished job.
+    /// The new job takes the ID of this finished job, which can be in another queue.
     #[strum(
-        to_string = "A new job reuses the ID `{0}`, which deletes the {1} job with that ID. If a parent waits for that ID, the new job can unblock it."
+        to_string = "A new job reuses the ID `{0}`, which deletes the {1} job with that ID in `{2}`. If a parent waits for that ID, the new job can unblock it."
     )]
-    FinishedJob(String, JobState),
+    FinishedJob(String, JobState, QueueName),
     /// BullMQ makes the key permanent if `keepLastIfActive` meets `ttl` and `extend`.
     #[strum(
         to_string = "The add removes the key's TTL, because it combines `keepLastIfActive` with `ttl` and `extend`. If the key's job has finished, the key then never expires."

@@ -152,7 +152,7 @@ impl Guarded {
     pub(crate) async fn send_add(&self, plan: &AddJob, at_risk: WorkAtRisk) -> Result<Option<AddResult>> {
         let WorkAtRisk { mut jobs, has_leftover } = at_risk;
         let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
-        let added = match self.backend.add(&plan.request).await {
+        let mut added = match self.backend.add(&plan.request).await {
             Ok(Some(added)) => added,
             not_added => return saved.settle_together(jobs.len(), not_added.map(|_| Outcome::Stale)).map(|_| None),
         };
@@ -164,11 +164,19 @@ impl Guarded {
             outcomes.push(if remaining.is_some() { Outcome::Stale } else { Outcome::Applied });
         }
         if let Some(id) = &added.replaced
-            && jobs.iter().all(|job| job.id != *id)
+            && jobs.iter().chain(added.late_copies.iter().map(|late| &late.job)).all(|job| job.id != *id)
             && let Some(store) = &saved.store
         {
             let cause = format!("Job `{id}` took the key just before the add replaced it.");
             store.settle(vec![(Err(cause), Fate::Removed)]);
+        }
+        for late in std::mem::take(&mut added.late_copies) {
+            let outdated = jobs.iter().position(|job| job.id == late.job.id);
+            if self.save_late_copy(late).await
+                && let Some(index) = outdated
+            {
+                outcomes[index] = Outcome::Stale;
+            }
         }
         saved.settle(Ok(&outcomes));
         Ok(Some(added))
@@ -186,9 +194,12 @@ fn outcome_of_add(system: System, job: &Job, added: &AddResult) -> Outcome {
     match (job.state, &added.decision) {
         (JobState::Gone, Decision::Deferred | Decision::DeferredUpdated)
         | (JobState::Failed, Decision::Created | Decision::Replaced) => Outcome::Applied,
-        (_, Decision::Replaced) if added.replaced.as_ref().is_none_or(|id| *id == job.id) => Outcome::Applied,
+        _ if added.replaced.as_ref() == Some(&job.id) => Outcome::Applied,
+        (_, Decision::Replaced) if added.replaced.is_none() => Outcome::Applied,
         // bunqueue's decision is inferred from later reads, and is `Created` if they fail.
-        (_, Decision::Created) if system == System::Bunqueue => Outcome::Unknown(String::new()),
+        (_, Decision::Created) if system == System::Bunqueue && !added.has_kept_owner => {
+            Outcome::Unknown(String::new())
+        }
         (_, Decision::Unknown) => Outcome::Unknown(String::new()),
         _ => Outcome::Stale,
     }

@@ -82,7 +82,7 @@ impl Deletions for AddJob {
                 Some(Job { state: state.unwrap_or(JobState::Delayed), ..of_key(held?) })
             }
             Loss::DeferredAdd(_) => held.map(of_key),
-            Loss::FinishedJob(id, state) => Some(named_job(&self.request.queue, id, *state)),
+            Loss::FinishedJob(id, state, queue) => Some(named_job(queue, id, *state)),
             Loss::KeyTtl => None,
         }))
     }

@@ -159,12 +159,17 @@ impl Guarded {
                 && let Some(finished) = self.flow_nodes(&[id.to_owned()], 0).await?.pop()
                 && matches!(finished.job.state, JobState::Completed | JobState::Failed)
             {
-                prediction.losses.push(Loss::FinishedJob(id.to_owned(), finished.job.state));
+                prediction.losses.push(Loss::FinishedJob(id.to_owned(), finished.job.state, finished.job.queue));
                 prediction.finished_job_added_at = finished.job.added_at;
             }
         }
         let Some(key) = &prediction.add.key else { return Ok(()) };
-        let Some(held) = self.key(queue, key).await?.filter(Key::blocks_adds) else { return Ok(()) };
+        let held = match self.key(queue, key).await {
+            // The search for a twin reports this doubt, and the add deletes no job that the preview has not named.
+            Err(error) if error.kind == ErrorKind::TooLarge && self.system() == System::Bunqueue => None,
+            held => held?,
+        };
+        let Some(held) = held.filter(Key::blocks_adds) else { return Ok(()) };
         let system = self.policy(queue).await?.system;
         let owner = self.read_owner(system, &held).await?;
         prediction.meet_key(system, held, owner);

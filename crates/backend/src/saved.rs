@@ -111,6 +111,15 @@ pub enum Tie {
 /// A copy, `None` if the job does not exist, or why this job cannot be read.
 pub type CopyRead = Result<Option<JobCopy>>;
 
+/// A job that appeared or changed after an add's last check, and that the add may have deleted.
+#[derive(Clone, Debug)]
+pub struct LateCopy {
+    pub job: Job,
+    pub read: CopyRead,
+    /// The server's time.
+    pub now: i64,
+}
+
 impl JobCopy {
     /// Creates the copy of the add that is deferred under `key`.
     pub fn of_deferred_add(request: AddRequest, key: &str) -> JobCopy {

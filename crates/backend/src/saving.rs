@@ -1,6 +1,8 @@
 //! Saves the copies of one batch of jobs: reads them, commits them, and records which of the jobs were deleted.
 
-use crate::saved::{COPY_BYTES_MAX, CopyRead, CopyStore, Fate, JobCopy, ListOrder, current_store, needs_copy};
+use crate::saved::{
+    COPY_BYTES_MAX, CopyRead, CopyStore, Fate, JobCopy, LateCopy, ListOrder, current_store, needs_copy,
+};
 use crate::{Backend, BoxFuture, Error, ErrorKind, Guarded, Job, Outcome, Result};
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -119,6 +121,25 @@ impl Guarded {
             }
             Ok(batch)
         })
+    }
+
+    /// Saves a job that an add has found in its way, and then asks the server whether it is gone. Returns whether a copy was stored.
+    pub(crate) async fn save_late_copy(&self, late: LateCopy) -> bool {
+        let Some(store) = current_store().ok().filter(|store| store.retention().is_some()) else { return false };
+        let LateCopy { job, read, now } = late;
+        let number = match read {
+            Ok(copy) => store.save(copy.as_slice(), ListOrder::Unknown, now).pop(),
+            Err(error) => Some(Err(error.message)),
+        };
+        let Some(number) = number else { return false };
+        let fate = match self.still_has(&JobCopy { job, ..JobCopy::default() }).await {
+            Ok(true) => Fate::Kept,
+            Ok(false) => Fate::Removed,
+            Err(_) => Fate::Unknown,
+        };
+        let is_stored = number.is_ok();
+        store.settle(vec![(number, fate)]);
+        is_stored
     }
 
     async fn read_into(&self, batch: &mut Uncommitted, jobs: &mut [Job]) -> Result<()> {

@@ -4,6 +4,7 @@ use crate::change::exit_code;
 use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::{CHANGED, FAILURE, note, print_result};
 use onceover_actions::{adds, jobs};
+use onceover_activity::saved::Archive;
 use onceover_args::client::{ReplayOf, ReplayOptions};
 use onceover_args::queue::QueueOptions;
 use onceover_backend::{AddJob, Backend, Decision, Error, ErrorKind, Guarded, NewJob, QueueName};
@@ -52,7 +53,12 @@ pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<
     Ok(0)
 }
 
-pub async fn replay(backend: &Guarded, address: &ServerUrl, args: ReplayOptions) -> Result<u8, Error> {
+pub async fn replay(
+    backend: &Guarded,
+    address: &ServerUrl,
+    archive: &Archive,
+    args: ReplayOptions,
+) -> Result<u8, Error> {
     let prompt = prompt(args.data.as_deref(), args.yes)?;
     let data = args.data.map(payload).transpose()?;
     let planned = match &args.source {
@@ -65,6 +71,8 @@ pub async fn replay(backend: &Guarded, address: &ServerUrl, args: ReplayOptions)
                     && let Some(command) = replay_command(address, &args.queue, &seq.to_string(), data.as_deref())
                 {
                     note(format!("Add #{seq} created the last job with this ID. To replay that add:\n  {command}"));
+                } else if crate::removed::has_copy(archive, &args.queue, id) {
+                    note("The job was removed. To bring back its saved copy, put --removed before the ID.");
                 }
                 return Ok(code);
             }

@@ -196,7 +196,7 @@ pub async fn queues_with_job(server: &AllQueues, queue: &str, id: &str) -> Resul
 }
 
 /// Prints the job with this ID in each queue with this name. Scripts expect one object, so JSON has only the first.
-pub async fn show(server: &AllQueues, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
+pub async fn show(server: &AllQueues, archive: &Archive, queue: &str, id: &str, json: bool) -> Result<u8, Error> {
     let queues = queues_with_job(server, queue, id).await?;
     server.hidden_note(Some(queue)).inspect(|hidden| terminal::warn(hidden));
     let mut code = 0;
@@ -208,6 +208,9 @@ pub async fn show(server: &AllQueues, queue: &str, id: &str, json: bool) -> Resu
             code = show_one(server, backend, queue, id, json).await?;
         }
     }
+    if code == CHANGED && crate::removed::exists(server, archive, queue, id).await {
+        note("The job was removed. To see its record, add --removed.");
+    }
     Ok(code)
 }
 
@@ -217,9 +220,6 @@ async fn show_one(server: &AllQueues, backend: &dyn Backend, queue: &str, id: &s
         Ok(Some(detail)) => detail,
         Ok(None) => {
             note(not_found(backend, queue, id).await);
-            if server.removed_job(queue, id).await.is_ok_and(|jobs| !jobs.is_empty()) {
-                note("The job was removed. To see its record, add --removed.");
-            }
             if let Some(hint) = queue_name::check(backend, queue).await.unwrap_or_else(|error| Some(error.message)) {
                 note(&hint);
             }

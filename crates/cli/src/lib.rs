@@ -131,14 +131,18 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<A
         Operation::Job { queue, id, removed: true, json } => {
             jobs::show_removed(&connect().await?, archive, &queue, &id, json).await
         }
-        Operation::Job { queue, id, removed: false, json } => jobs::show(&connect().await?, &queue, &id, json).await,
+        Operation::Job { queue, id, removed: false, json } => {
+            jobs::show(&connect().await?, archive, &queue, &id, json).await
+        }
         Operation::Why(options) => why::run(&connect().await?, &address, &options).await,
         Operation::Release(mut options) => {
             release::release(&select(&mut options.queue).await?, &address, &options, recorder).await
         }
         Operation::Change(mut options) => change::change(&select(&mut options.queue).await?, &address, &options).await,
         Operation::Recover(mut options) => recover::recover(&select(&mut options.queue).await?, &options).await,
-        Operation::Replay(mut options) => add::replay(&select(&mut options.queue).await?, &address, options).await,
+        Operation::Replay(mut options) => {
+            add::replay(&select(&mut options.queue).await?, &address, archive, options).await
+        }
         Operation::BringBack(options) => saved::bring_back(&connect().await?, archive, &options, recorder).await,
         Operation::EraseSaved(options) => saved::erase(&connect().await?, archive, options, recorder),
         Operation::ReplayLocally(options) => saved::replay_locally(&connect().await?, &options, recorder).await,

@@ -89,6 +89,17 @@ pub async fn find(
     Ok((logged, None))
 }
 
+/// Returns whether a job with this ID has a saved copy. An error means no, because this serves only hints.
+pub fn has_copy(archive: &Archive, queue: &str, id: &str) -> bool {
+    let Ok(selection) = saved::select(archive, Some(queue)) else { return false };
+    archive.count(&Selection { id: Some(id.to_owned()), ..selection }).is_ok_and(|copies| copies > 0)
+}
+
+/// Works like [`has_copy`], but also searches the add log.
+pub async fn exists(server: &AllQueues, archive: &Archive, queue: &str, id: &str) -> bool {
+    has_copy(archive, queue, id) || server.removed_job(queue, id).await.is_ok_and(|jobs| !jobs.is_empty())
+}
+
 pub fn not_found(queue: &str, id: &str) -> String {
     format!("No removed job {} was found in {}.", visible(id), visible(queue))
 }
@@ -131,9 +142,14 @@ impl Pages<Job> for RemovedPages {
         if let Some(log) = &mut self.log {
             let page = log.next().await?;
             self.omissions = log.omissions();
-            if let Some(page) = page {
-                let whole: Vec<Job> = page.rows.iter().filter(|job| job.data.is_loaded()).cloned().collect();
-                self.listed.extend(self.copies.archive.numbers_of(&self.copies.selection, &whole).map_err(storage)?);
+            if let Some(mut page) = page {
+                for job in page.rows.iter_mut().filter(|job| job.data.is_loaded()) {
+                    let numbers = self.copies.archive.numbers_of(&self.copies.selection, std::slice::from_ref(job));
+                    for number in numbers.map_err(storage)? {
+                        self.listed.insert(number);
+                        job.links.saved = self.copies.get(number)?.and_then(|saved| saved.row().links.saved);
+                    }
+                }
                 return Ok(Some(page));
             }
             self.log = None;

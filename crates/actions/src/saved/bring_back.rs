@@ -23,6 +23,7 @@ const RESTORED: &str = "Payloads, options, order and due times are kept. Generat
     restored, and the jobs join the queue as new adds.";
 const KEY_WAS_FREE: &str =
     "The job has not held its key or ID since the removal, so a later add may already have done the work.";
+const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free, or remove the other job first.";
 
 /// The plan to bring back the selected copies.
 #[derive(Default)]
@@ -227,7 +228,7 @@ impl BringBack {
         facts: &mut QueueFacts,
     ) -> Result<bool> {
         if !creates_work(plan) {
-            self.skipped.add("duplicate", saved, predicted_sentences(&plan.prediction));
+            self.skipped.add("duplicate", saved, format!("{} {STILL_HELD}", predicted_sentences(&plan.prediction)));
             return Ok(false);
         }
         if let Some(key) = &plan.prediction.add.key

@@ -83,7 +83,7 @@ impl Copies {
         Ok(self.page(i64::MAX)?.into_iter().next())
     }
 
-    fn get(&self, number: i64) -> Result<Option<SavedJob>> {
+    pub fn get(&self, number: i64) -> Result<Option<SavedJob>> {
         let selection = Selection { number: Some(number), ..self.selection.clone() };
         Ok(self.archive.page(&selection, i64::MAX).map_err(storage)?.pop())
     }

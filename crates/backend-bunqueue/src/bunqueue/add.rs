@@ -1,13 +1,16 @@
 //! Sends an add and infers its decision, because bunqueue responds with only a job ID. bunqueue has no conditional add either, so
-//! [`AddRequest::may_delete`] is checked just before the add is sent.
+//! [`AddRequest::may_delete`] is checked just before the add is sent, and a [`Snapshot`] has the jobs that change after that.
 
 use super::keys::owner_id;
+use super::snapshot::{Snapshot, SnapshotQuery};
+use super::{postgres, replace_by_id};
+use crate::packed::PackedRecord;
+use crate::push::push_result;
 use crate::{Client, Push, parse, rate_limit};
-use bytes::BytesMut;
 use onceover_backend::budget::Backoff;
-use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind, Job, JobState};
-use onceover_wire::json::write_json;
-use serde_json::{Value, json};
+use onceover_backend::saved::LateCopy;
+use onceover_backend::{AddRequest, AddResult, Decision, Error, Job, JobState};
+use serde_json::json;
 
 /// See [`Writer::work_versions`](onceover_backend::Writer::work_versions).
 pub async fn work_versions(client: &Client, jobs: &[Job]) -> Result<Vec<String>, Error> {
@@ -22,14 +25,21 @@ fn work_version(job: &Job) -> String {
     format!("{} {:?} {:?}", job.id, job.added_at, job.data_digest())
 }
 
-async fn read_job(client: &Client, id: &str) -> Result<Option<Job>, Error> {
+pub(super) fn may_delete(request: &AddRequest, job: &Job) -> bool {
+    request.may_delete.as_ref().is_none_or(|versions| versions.contains(&work_version(job)))
+}
+
+pub(super) fn is_replaceable(job: &Job) -> bool {
+    job.state.is_unfinished() && job.state != JobState::Active
+}
+
+pub(super) async fn read_job(client: &Client, id: &str) -> Result<Option<Job>, Error> {
     Ok(client.record(id).await?.as_ref().and_then(parse::job))
 }
 
 /// Returns whether the add would delete only what it may. No unfinished job has its ID, and `owner` holds its key.
 async fn is_allowed(client: &Client, request: &AddRequest, owner: Option<&str>) -> Result<bool, Error> {
-    let Some(may_delete) = &request.may_delete else { return Ok(true) };
-    if owner.is_some() && !request.job.replace {
+    if request.may_delete.is_none() || (owner.is_some() && !request.job.replace) {
         return Ok(true);
     }
     let mut deleted = Vec::new();
@@ -45,27 +55,42 @@ async fn is_allowed(client: &Client, request: &AddRequest, owner: Option<&str>) 
         {
             return Ok(false);
         }
-        deleted.extend(job.filter(|job| job.state.is_unfinished() && job.state != JobState::Active));
+        deleted.extend(job.filter(is_replaceable));
     }
-    Ok(deleted.iter().all(|job| may_delete.contains(&work_version(job))))
+    Ok(deleted.iter().all(|job| may_delete(request, job)))
 }
 
 pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddResult>, Error> {
+    let job = &request.job;
+    let used_id = match &job.id {
+        Some(id) => client.job_id(id, 0).await?,
+        None => None,
+    };
+    let can_delete = used_id.is_some() || (job.replace && job.key.is_some());
+    if !can_delete || !postgres::is_in_use(client).await? {
+        return send_unchanged(client, request, used_id.is_some()).await;
+    }
+    // The server ignores such an add, but would delete the job if it failed while the add was on its way.
+    if let Some(used) = used_id {
+        return Ok(Some(AddResult::new(Decision::ExistingJobId, used.key)));
+    }
+    if !is_allowed(client, request, None).await? {
+        return Ok(None);
+    }
+    replace_by_id::send(client, request).await
+}
+
+async fn send_unchanged(client: &Client, request: &AddRequest, is_id_in_use: bool) -> Result<Option<AddResult>, Error> {
     let push = &Push::from(request);
     let dedup = &push.fields["dedup"];
     let key = push.fields["uniqueKey"].as_str();
-    let is_id_in_use = match push.fields["jobId"].as_str() {
-        Some(id) => client.job_id(id, 0).await?.is_some(),
-        None => false,
-    };
+    let now = client.now().await?;
     // bunqueue takes the timestamp of an add, if it has one, as the creation time.
-    let sent_at = match push.fields["timestamp"].as_i64() {
-        Some(timestamp) => timestamp,
-        None => client.now().await?,
-    };
+    let sent_at = push.fields["timestamp"].as_i64().unwrap_or(now);
+    let query = SnapshotQuery::plan(client, request, now).await?;
     let replaces = key.is_some() && dedup["replace"] == true;
     let mut backoff = Backoff::default();
-    let (owner, response, last_owner) = loop {
+    let (owner, response, mut snapshot) = loop {
         let owner = match key {
             Some(key) => owner_id(client, &request.queue.name, key).await?,
             None => None,
@@ -73,17 +98,16 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
         if !is_id_in_use && !is_allowed(client, request, owner.as_deref()).await? {
             return Ok(None);
         }
-        if !replaces {
-            let Some(response) = client.push(push).await? else { return Ok(None) };
-            break (owner, response, None);
+        let Some(query) = &query else { break (owner, client.push(push).await?, Snapshot::default()) };
+        if let Some((response, snapshot)) = query.send(client, push, owner.as_deref()).await? {
+            break (owner, push_result(response)?, snapshot);
         }
-        if let Some((response, last_owner)) = push_with_owner(client, push).await? {
-            break (owner, response, last_owner);
-        }
+        // The check is repeated after a wait for the rate limit.
         if !backoff.wait().await {
             return Err(rate_limit::error());
         }
     };
+    let Some(response) = response else { return Ok(None) };
     let id = response["id"].as_str().unwrap_or_default().to_owned();
     // The add has been applied, so a failed read must not become its result.
     let created_at = client.record(&id).await.ok().flatten().and_then(|record| record["createdAt"].as_f64());
@@ -92,35 +116,38 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
     let may_be_new = !was_seen || request.job.id.as_ref() == Some(&id);
     let is_new =
         may_be_new && created_at.map_or(!was_seen, |at| at > sent_at as f64 || (at == sent_at as f64 && !was_seen));
-    let decision = match (is_new, last_owner.filter(|owner| *owner != id).or(owner)) {
-        (true, Some(owner)) if replaces && is_gone(client, &owner).await => {
-            return Ok(Some(AddResult { replaced: Some(owner), ..AddResult::new(Decision::Replaced, id) }));
-        }
+    let failed = snapshot.take_failed(&id);
+    snapshot.owner.take_if(|owner| *owner == id);
+    let mut last_owner = snapshot.take_owner(now);
+    let has_kept_owner =
+        last_owner.take_if(|found| parse::job(&found.record).is_some_and(|job| !is_replaceable(&job))).is_some();
+    let owner = snapshot.owner.or(owner).filter(|_| replaces && !has_kept_owner);
+    let decision = match (is_new, &owner) {
+        (true, Some(owner)) if is_gone(client, owner).await => Decision::Replaced,
         (true, _) => Decision::Created,
         (false, _) if is_id_in_use || key.is_none() => Decision::ExistingJobId,
         (false, _) if dedup["extend"] == true && dedup["ttl"].as_f64() > Some(0.0) => Decision::Extended,
         (false, _) => Decision::ExistingKey,
     };
-    Ok(Some(AddResult::new(decision, id)))
+    let late_copies = late_copies(client, request, [last_owner, failed], now).await;
+    let replaced = owner.filter(|_| decision == Decision::Replaced);
+    Ok(Some(AddResult { replaced, has_kept_owner, late_copies, ..AddResult::new(decision, id) }))
 }
 
-/// Sends an add, and reads its key's owner in the same write. That reveals a job which has taken the key since the last check.
-/// Returns `None` if the rate limit refused the add, because the check must be repeated after a wait.
-async fn push_with_owner(client: &Client, push: &Push) -> Result<Option<(Value, Option<String>)>, Error> {
-    let connection = client.connection();
-    let fields = &push.fields;
-    let mut query = BytesMut::new();
-    write_json(
-        &mut query,
-        &json!({ "cmd": "GetDeduplicationJobId", "queue": fields["queue"], "deduplicationId": fields["uniqueKey"] }),
-    );
-    let mut responses = match connection.send_all(&[&query, &push.encode()], &|| false).await {
-        Err(error) if error.kind == ErrorKind::Unreachable => return Err(Error::unconfirmed(&connection.endpoint())),
-        responses => responses?,
-    };
-    let Some(response) = responses.pop().flatten() else { return Ok(None) };
-    let owner = responses.pop().flatten().and_then(|owner| parse::string(&owner.ok()?["data"]["jobId"]));
-    Ok(Some((response?, owner)))
+/// Copies the jobs that were not saved as they are in these records.
+async fn late_copies(
+    client: &Client,
+    request: &AddRequest,
+    records: [Option<PackedRecord>; 2],
+    now: i64,
+) -> Vec<LateCopy> {
+    let mut copies = Vec::new();
+    for found in records.into_iter().flatten() {
+        if let Some(job) = parse::job(&found.record).filter(|job| !may_delete(request, job)) {
+            copies.push(LateCopy { job, read: client.copy_of(found).await, now });
+        }
+    }
+    copies
 }
 
 async fn is_gone(client: &Client, id: &str) -> bool {

@@ -1,6 +1,7 @@
 //! Finds keys through the jobs that hold them. bunqueue cannot list keys, but a key never outlives its job, so scanning the
 //! unfinished jobs finds them all.
 
+use super::postgres;
 use crate::{Client, DEPENDENCIES_MAX, JobList, Row, parse, refresh_limit};
 use onceover_backend::{
     Error, ErrorKind, JobState, Key, KeyKind, Omission, Owner, Page, Pages, QueueName, async_trait,
@@ -86,12 +87,17 @@ impl KeyPages {
                 Some(now) => now,
                 None => *clock.insert(self.client.now().await?),
             };
-            let owner = match owner_id(&self.client, &row.job.queue.name, key).await? {
+            let mut owner = match owner_id(&self.client, &row.job.queue.name, key).await? {
                 Some(id) if id == row.job.id => Some(row.clone()),
                 Some(id) => self.client.row(&id).await?,
                 None => None,
             };
-            if let Some(mut key) = owner.and_then(|owner| held_key(&owner, key, now)) {
+            if postgres::may_hide_owner(&self.client, owner.as_ref()).await? {
+                owner = Some(row.clone());
+            }
+            if let Some(owner) = owner
+                && let Some(mut key) = held_key(&self.client, &owner, key, now).await?
+            {
                 self.client.find_blocker(&mut key, DEPENDENCIES_MAX).await?;
                 keys.push(key);
             }
@@ -104,8 +110,32 @@ impl KeyPages {
 
 /// Returns a key with its current owner, or `None` if the key is free.
 pub async fn find(client: &Client, queue: &str, key: &str, dependencies_max: usize) -> Result<Option<Key>, Error> {
-    let Some(owner) = read_owner(client, queue, key).await? else { return Ok(None) };
-    let Some(mut key) = held_key(&owner, key, client.now().await?) else { return Ok(None) };
+    let mut owner = read_owner(client, queue, key).await?;
+    if postgres::may_hide_owner(client, owner.as_ref()).await? {
+        owner = postgres::find_owner(client, queue, key).await?;
+    }
+    describe(client, owner, key, dependencies_max).await
+}
+
+/// Works like [`find`], but never searches the queue, so on PostgreSQL it can miss a new owner.
+pub async fn find_again(client: &Client, key: &Key, dependencies_max: usize) -> Result<Option<Key>, Error> {
+    let mut owner = read_owner(client, &key.queue.name, &key.key).await?;
+    if let Some(previous) = &key.owner
+        && postgres::may_hide_owner(client, owner.as_ref()).await?
+    {
+        owner = postgres::read_if_owner(client, &previous.id, &key.key).await?;
+    }
+    describe(client, owner, &key.key, dependencies_max).await
+}
+
+async fn describe(
+    client: &Client,
+    owner: Option<Row>,
+    key: &str,
+    dependencies_max: usize,
+) -> Result<Option<Key>, Error> {
+    let Some(owner) = owner else { return Ok(None) };
+    let Some(mut key) = held_key(client, &owner, key, client.now().await?).await? else { return Ok(None) };
     client.find_blocker(&mut key, dependencies_max).await?;
     Ok(Some(key))
 }
@@ -130,7 +160,7 @@ pub async fn refresh(client: &Client, keys: &[Key]) -> Result<Vec<Option<Key>>, 
     let mut fresh = Vec::with_capacity(keys.len());
     for key in keys {
         fresh.push(match key.kind {
-            KeyKind::Key => find(client, &key.queue.name, &key.key, refresh_limit(key)).await?,
+            KeyKind::Key => find_again(client, key, refresh_limit(key)).await?,
             KeyKind::JobId => client.job_id(&key.key, refresh_limit(key)).await?,
         });
     }
@@ -140,8 +170,10 @@ pub async fn refresh(client: &Client, keys: &[Key]) -> Result<Vec<Option<Key>>, 
 /// Returns the key of a job if the server confirms that the job holds it. A job's record keeps its key after the key has expired or
 /// been released.
 pub async fn confirm(client: &Client, row: &Row, now: i64) -> Result<Option<Key>, Error> {
-    let Some(mut key) = row.job.key.as_deref().and_then(|key| held_key(row, key, now)) else { return Ok(None) };
-    if owner_id(client, &key.queue.name, &key.key).await?.as_ref() != Some(&row.job.id) {
+    let Some(name) = &row.job.key else { return Ok(None) };
+    let Some(mut key) = held_key(client, row, name, now).await? else { return Ok(None) };
+    let Some(reported) = owner_id(client, &key.queue.name, &key.key).await? else { return Ok(None) };
+    if reported != row.job.id && !postgres::is_in_use(client).await? {
         return Ok(None);
     }
     let dependencies_max = refresh_limit(&key);
@@ -154,9 +186,16 @@ pub async fn owner_id(client: &Client, queue: &str, key: &str) -> Result<Option<
     Ok(parse::string(&client.connection().query(request).await?["data"]["jobId"]))
 }
 
-fn held_key(owner: &Row, key: &str, now: i64) -> Option<Key> {
+async fn held_key(client: &Client, owner: &Row, key: &str, now: i64) -> Result<Option<Key>, Error> {
     // The next add takes the key from a job that has finished or was drained.
-    owner.job.state.is_unfinished().then(|| key_of_job(owner, key, now))
+    if !owner.job.state.is_unfinished() {
+        return Ok(None);
+    }
+    let key = key_of_job(owner, key, now);
+    let may_be_extended = owner.dedup.extend && !owner.dedup.replace;
+    // On PostgreSQL, the server reports an expired key until the next add.
+    let has_expired = key.ttl_ms == Some(0) && !may_be_extended && postgres::is_in_use(client).await?;
+    Ok((!has_expired).then_some(key))
 }
 
 /// Describes `key` as held by a job at time `now`. The TTL counts from the job's creation, since extensions are not reported.

@@ -6,3 +6,6 @@ pub mod background;
 pub mod keys;
 pub mod limits;
 pub mod live;
+pub mod postgres;
+mod replace_by_id;
+mod snapshot;

@@ -153,6 +153,9 @@ fn result(seq: u64, record: &AddRecord) -> Result<AddResult> {
         job: job.map(ToString::to_string).unwrap_or_default(),
         logged: Some((seq, text)),
         replaced: None,
+        note: None,
+        has_kept_owner: false,
+        late_copies: Vec::new(),
     })
 }
 

@@ -117,7 +117,10 @@ async fn find_blocker(source: &dyn DetailSource, opened: &OpenedJob) -> Result<O
     let mut held = backend.job_id(&queue, &job.id).await?;
     // bunqueue finds only custom IDs that way.
     if let (None, Some(key)) = (&held, &job.key) {
-        held = backend.key(&queue, key).await?;
+        held = match backend.key(&queue, key).await {
+            Err(error) if error.kind == onceover_backend::ErrorKind::TooLarge => None,
+            held => held?,
+        };
     }
     let Some(owner) = held.and_then(|key| key.owner).filter(|owner| owner.id == job.id) else { return Ok(None) };
     let Some(blocker) = owner.blocked_by else {

@@ -1,0 +1,76 @@
+//! Works around bunqueue's PostgreSQL mode. There, `GetDeduplicationJobId` returns the first job that has the key, even a finished one,
+//! and the real owner is the only unfinished job that has it.
+
+use crate::packed::pack;
+use crate::page_size::size_of_value;
+use crate::{Client, Row, ServerKind, parse, rate_limit};
+use onceover_backend::budget::{Backoff, PageSize, ROUND_TRIP_BYTES};
+use onceover_backend::{Error, ErrorKind};
+use serde_json::json;
+
+const UNFINISHED: [&str; 6] = ["waiting", "paused", "prioritized", "delayed", "waiting-children", "active"];
+const PAGE_ROWS_MAX: u64 = 256;
+const SEARCH_BYTES_MAX: usize = 4 * ROUND_TRIP_BYTES;
+
+/// Returns whether the server uses PostgreSQL. No command reports that, but only then does `GetState` wait for I/O, so that a later
+/// `Ping` overtakes it.
+pub async fn is_in_use(client: &Client) -> Result<bool, Error> {
+    if client.kind() != ServerKind::Bunqueue {
+        return Ok(false);
+    }
+    if let Some(is_in_use) = client.uses_postgres.get() {
+        return Ok(*is_in_use);
+    }
+    let state = pack(&json!({ "cmd": "GetState", "id": "onceover-probe" }));
+    let ping = pack(&json!({ "cmd": "Ping" }));
+    let mut backoff = Backoff::default();
+    loop {
+        // A pipeline does not reconnect.
+        client.now().await?;
+        let responses = client.connection().send_all_with_bodies(&[&state, &ping], &|| false).await?;
+        if let [Some(state), Some(ping)] = &responses[..] {
+            return Ok(*client.uses_postgres.get_or_init(|| ping.position < state.position));
+        }
+        if !backoff.wait().await {
+            return Err(rate_limit::error());
+        }
+    }
+}
+
+/// Returns whether another job can hold the key for which the server has reported this owner.
+pub async fn may_hide_owner(client: &Client, reported: Option<&Row>) -> Result<bool, Error> {
+    Ok(reported.is_some_and(|row| !row.job.state.is_unfinished()) && is_in_use(client).await?)
+}
+
+/// Reads a job again, and returns it if it holds `key`.
+pub async fn read_if_owner(client: &Client, id: &str, key: &str) -> Result<Option<Row>, Error> {
+    Ok(client.row(id).await?.filter(|row| row.job.state.is_unfinished() && row.job.key.as_deref() == Some(key)))
+}
+
+/// Searches the unfinished jobs, newest first. Fails with [`ErrorKind::TooLarge`] if the byte budget ends the search.
+pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Option<Row>, Error> {
+    let mut size = PageSize::new(PAGE_ROWS_MAX);
+    let mut offset = 0;
+    let mut bytes = 0;
+    while bytes < SEARCH_BYTES_MAX {
+        let request = |limit| json!({ "cmd": "GetJobs", "queue": queue, "state": UNFINISHED, "offset": offset, "limit": limit, "asc": false });
+        let page = client.connection().query_page(&mut size, request).await?;
+        let jobs =
+            parse::rows(&page.response["jobs"], |job| Some((parse::string(&job["id"])?, job["uniqueKey"] == key)))?;
+        for (id, has_key) in &jobs {
+            if *has_key && let Some(owner) = read_if_owner(client, id, key).await? {
+                return Ok(Some(owner));
+            }
+        }
+        if (jobs.len() as u64) < page.limit {
+            return Ok(None);
+        }
+        offset += page.limit;
+        bytes += size_of_value(&page.response);
+    }
+    let message = format!(
+        "Cannot tell whether key `{key}` is held. On PostgreSQL, bunqueue reports only a finished job for it, and the queue is too large \
+         to search. `onceoverd keys` lists all held keys."
+    );
+    Err(Error::new(ErrorKind::TooLarge, message))
+}

@@ -1,0 +1,108 @@
+//! Carries out an add with `replace` without sending that option, which would delete whichever job holds the key. On PostgreSQL, no
+//! read shows that job reliably. A plain add returns it, and it is then removed by its ID.
+
+use super::add::{is_replaceable, may_delete, read_job};
+use super::keys;
+use crate::{Client, Push, parse};
+use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind, Job, JobState};
+use serde_json::json;
+
+const OPTION_NOT_STORED: &str = "The server uses PostgreSQL, so the new job is stored without `replace`.";
+
+enum PlainAdd {
+    Created(String),
+    Duplicate(Box<Job>),
+    /// The add was a duplicate of a job that is gone by now.
+    Gone(String),
+}
+
+/// Returns `None` if the add may not delete the key's owner.
+pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddResult>, Error> {
+    let owner = match add_plain(client, request).await? {
+        PlainAdd::Created(id) => return Ok(Some(created(id, None))),
+        PlainAdd::Gone(_) => return Ok(None),
+        PlainAdd::Duplicate(owner) => owner,
+    };
+    let mut replaced = None;
+    if is_replaceable(&owner) {
+        if !remove(client, request, &owner).await? {
+            return Ok(None);
+        }
+        replaced = Some(owner.id.clone());
+    } else if owner.state == JobState::Active {
+        client.connection().execute_now(json!({ "cmd": "RemoveJobDeduplicationKey", "id": owner.id })).await??;
+    }
+    match add_plain(client, request).await {
+        Ok(PlainAdd::Created(id)) => Ok(Some(created(id, replaced))),
+        Ok(PlainAdd::Duplicate(newer)) => {
+            Ok(Some(AddResult { replaced, ..AddResult::new(Decision::ExistingKey, newer.id) }))
+        }
+        Ok(PlainAdd::Gone(id)) => Ok(Some(AddResult { replaced, ..AddResult::new(Decision::ExistingKey, id) })),
+        // This kind of error keeps the removed job's copy.
+        Err(error) => {
+            let change = if replaced.is_some() { "was removed" } else { "no longer holds the key" };
+            let message = format!("Job {} {change}, but the add was not confirmed. {}", owner.id, error.message);
+            Err(Error::new(ErrorKind::Unconfirmed, message))
+        }
+    }
+}
+
+fn created(id: String, replaced: Option<String>) -> AddResult {
+    let has_kept_owner = replaced.is_none();
+    let decision = if has_kept_owner { Decision::Created } else { Decision::Replaced };
+    AddResult { replaced, has_kept_owner, note: Some(OPTION_NOT_STORED), ..AddResult::new(decision, id) }
+}
+
+/// Returns false if the job has changed since the preview.
+async fn remove(client: &Client, request: &AddRequest, owner: &Job) -> Result<bool, Error> {
+    let refusal = |cause: &str| {
+        Error::new(ErrorKind::Forbidden, format!("Nothing was added. Job {} holds the key, {cause}.", owner.id))
+    };
+    if !may_delete(request, owner) {
+        return match keys::find(client, &owner.queue.name, owner.key.as_deref().unwrap_or_default(), 0).await {
+            Ok(None) | Err(Error { kind: ErrorKind::TooLarge, .. }) => {
+                Err(refusal("but the preview could not find it. Try again, or remove that job first"))
+            }
+            _ => Ok(false),
+        };
+    }
+    if client.connection().execute_now(json!({ "cmd": "Cancel", "id": owner.id })).await?.is_ok() {
+        return Ok(true);
+    }
+    match read_job(client, &owner.id).await? {
+        Some(job) if is_replaceable(&job) => {
+            Err(refusal("and the server refused to remove it. Other jobs may depend on it"))
+        }
+        _ => Ok(false),
+    }
+}
+
+async fn add_plain(client: &Client, request: &AddRequest) -> Result<PlainAdd, Error> {
+    let mut push = Push::from(request);
+    push.fields["dedup"]["replace"] = false.into();
+    // The response has only an ID, so the creation time identifies the new job.
+    let timestamp = match push.fields["timestamp"].as_i64() {
+        Some(timestamp) => timestamp,
+        None => client.now().await?,
+    };
+    push.fields["timestamp"] = timestamp.into();
+    let id = parse::string(&client.push(&push).await?.unwrap_or_default()["id"]).unwrap_or_default();
+    let unconfirmed = |_| Error::unconfirmed(&client.connection().endpoint());
+    let record = client.record(&id).await.map_err(unconfirmed)?.unwrap_or_default();
+    Ok(match parse::job(&record) {
+        Some(job) if job.added_at != Some(timestamp) || record["deduplicationReplace"] == true => {
+            PlainAdd::Duplicate(Box::new(job))
+        }
+        Some(_) => PlainAdd::Created(id),
+        // A worker may have completed and removed the new job already.
+        None if request.job.id.as_ref().map_or(generated_at(&id) >= Some(timestamp), |own| *own == id) => {
+            PlainAdd::Created(id)
+        }
+        None => PlainAdd::Gone(id),
+    })
+}
+
+/// Reads the timestamp of a generated ID, which is a UUIDv7.
+fn generated_at(id: &str) -> Option<i64> {
+    i64::from_str_radix(&id.get(..13)?.replace('-', ""), 16).ok()
+}

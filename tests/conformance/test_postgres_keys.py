@@ -1,0 +1,128 @@
+"""On PostgreSQL, bunqueue can report the wrong owner of a key. Onceover finds the real one, and replaces only a job that it has saved."""
+import pytest
+
+from attach.bunqueue_servers import Postgres
+from conformance.drivers import HOUR, Bunqueue
+from conformance.test_replace_races import confirm_with_race, replace
+from conformance.test_saved_jobs import copies, in_queue, rows, run, undo
+from kit.assertions import contains
+from kit.proxy import Disconnect
+
+ADD = ["add", "--key", "k", "--replace", "--delay", "1h", "--data", '{"v":"ours"}']
+
+
+def on_postgres(stack):
+    return Bunqueue(stack, stack.enter_context(Postgres()))
+
+
+pytestmark = [pytest.mark.usefixtures("own_activity_log"), pytest.mark.parametrize("server", [(on_postgres,)], ids=["postgres"])]
+
+
+def saved(t):
+    return [(row["id"], row["data"]) for row in copies(t.address)]
+
+
+def real_owner(t):
+    return t.server.add("q", key="k")
+
+
+def after_removal(t, job):
+    return lambda chunk: b"\xa4PUSH" in chunk and t.server.state("q", job) is None
+
+
+@pytest.mark.parametrize("state", ["completed", "failed"])
+def test_a_finished_job_does_not_hide_the_owner(t, state):
+    finished = t.server.add_in_state("q", state, key="k")
+    assert rows(*in_queue(t, "keys")) == []
+    owner = replace(t, "owner")
+    for _ in range(6):
+        t.server.add("q", delay=HOUR)
+    assert t.server.owner("q", "k") == finished
+    contains(run(*in_queue(t, "keys", "--json")).stdout, owner)
+    contains(run(*in_queue(t, "why", "k", "--json")).stdout, owner)
+    done = run(*in_queue(t, *ADD, "--yes"))
+    contains(done.stdout, f"{owner}` was deleted", "stored without `replace`")
+    assert (saved(t), t.server.data("q", real_owner(t))) == ([(owner, {"v": "owner"})], {"v": "ours"})
+    [back] = undo(done.stderr)
+    assert (back["decision"], real_owner(t), t.server.data("q", back["job"])) == ("replaced", back["job"], {"v": "owner"})
+    run(*in_queue(t, "release", "k", "--yes"))
+    assert real_owner(t) != back["job"]
+
+
+def test_a_retry_names_the_hidden_owner(t):
+    failed = t.server.add_in_state("q", "failed", key="k")
+    owner = replace(t, "owner")
+    contains(run(*in_queue(t, "retry", failed), code=3).stderr, f"Job {owner} now holds")
+
+
+def test_an_owner_beyond_the_search_is_kept(t):
+    t.server.add_in_state("q", "completed", key="k")
+    owner = replace(t, "owner")
+    for _ in range(5):
+        t.server.add("q", {"text": "x" * 1_000_000})
+    contains(run(*in_queue(t, "why", "k"), code=1).stderr, "Cannot tell whether")
+    contains(run(*in_queue(t, *ADD, "--yes"), code=1).stderr, owner, "remove that job first")
+    run(*in_queue(t, "remove", owner, "--yes"))
+    assert rows(*in_queue(t, *ADD, "--yes"))[0]["decision"] == "created"
+
+
+@pytest.mark.parametrize(("has_owner", "marker"), [(False, b"\xa4PUSH"), (True, b"\xa4PUSH"), (True, b"Cancel")])
+def test_a_late_job_is_kept(t, has_owner, marker):
+    if has_owner:
+        replace(t, "first")
+    code, _, late = confirm_with_race(t, ADD, lambda: replace(t, "late"), lambda chunk: marker in chunk)
+    assert (code, real_owner(t), saved(t)) == (3, late, [])
+
+
+def test_a_job_that_takes_the_freed_key_is_kept(t):
+    first = replace(t, "first")
+    code, error, late = confirm_with_race(t, ["replay", first], lambda: replace(t, "late"), after_removal(t, first))
+    contains(error, "Deduplicated", f"{first}` was deleted")
+    assert (code, real_owner(t), saved(t)) == (3, late, [(first, {"v": "first"})])
+
+
+def test_an_interrupted_replace_keeps_the_copy(t):
+    def on_request(chunk):
+        if after_removal(t, first)(chunk):
+            raise Disconnect
+
+    first = replace(t, "first")
+    t.proxy.on_request = on_request
+    error = run(*in_queue(t, *ADD, "--yes"), code=1).stderr
+    t.proxy.on_request = None
+    contains(error, f"{first} was removed")
+    undo(error)
+    assert t.server.data("q", real_owner(t)) == {"v": "first"}
+
+
+@pytest.mark.parametrize("state", ["active", "delayed"])
+def test_an_active_owner_or_one_with_an_expired_key_is_kept(t, state):
+    first = t.server.add_in_state("q", "active", key="k") if state == "active" else replace(t, "first", ttl=1)
+    assert len(rows(*in_queue(t, "keys"))) == (state == "active")
+    [added] = rows(*in_queue(t, *ADD, "--yes"))
+    assert (added["decision"], real_owner(t), t.server.state("q", first), saved(t)) == ("created", added["job"], state, [])
+
+
+def test_an_owner_with_dependents_is_kept(t):
+    first = replace(t, "first")
+    t.server.add("q", dependsOn=[first])
+    contains(run(*in_queue(t, *ADD, "--yes"), code=1).stderr, "depend")
+    assert (real_owner(t), saved(t)) == (first, [])
+
+
+def test_a_new_job_that_is_gone_at_once_was_created(t):
+    def on_request(_chunk):
+        if job := t.server.owner("q", "k"):
+            t.server.wire.call("Cancel", id=job)
+
+    t.proxy.on_request = on_request
+    [added] = rows(*in_queue(t, *ADD, "--yes"))
+    assert (added["decision"], t.server.state("q", added["job"])) == ("created", None)
+
+
+def test_an_add_is_not_sent_while_its_id_is_in_use(t):
+    job = t.server.add_in_state("q", "active", jobId="same")
+    requests = []
+    t.proxy.on_request = requests.append
+    assert rows(*in_queue(t, "replay", job, "--yes"), code=3)[0]["decision"] == "existing.job_id"
+    assert b"\xa4PUSH" not in b"".join(requests)
