@@ -171,11 +171,12 @@ def test_threads_and_child_processes_that_share_a_helper():
 
 
 @pytest.mark.parametrize("library", ["bullmq6", "bunqueue"])
-def test_a_program_keeps_its_stack_settings_and_each_caller_of_a_helper_its_line(broker, library):
+@pytest.mark.parametrize("stack", ["standard(error, frames)", "frames"])
+def test_a_program_keeps_its_stack_settings_and_each_caller_of_a_helper_its_line(broker, library, stack):
     lines = [
         f"{OPEN} const send = async (name) => {{ await queue.add(name, {{}}); }};",
         "const standard = Error.prepareStackTrace;",
-        "const format = (error, frames) => standard(error, frames);",
+        f"const format = (error, frames) => {stack};",
         "Object.assign(Error, { stackTraceLimit: 0, prepareStackTrace: format });",
         "for (let round = 0; round < 3; round++) {",
         "  await send('left');",

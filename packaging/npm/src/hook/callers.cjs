@@ -4,7 +4,7 @@ const { readFileSync } = require('node:fs');
 const { SourceMap } = require('node:module');
 const { isAbsolute, relative, resolve, sep } = require('node:path');
 const { fileURLToPath, pathToFileURL } = require('node:url');
-const { settings } = require('./run.cjs');
+const { attempt, settings } = require('./run.cjs');
 const { isDependency, userFrames } = require('./shared.cjs');
 
 const { captureStackTrace } = Error;
@@ -61,13 +61,25 @@ function findStack(_error, frames) {
 }
 
 /**
- * Uses the program's formatter, in which tools such as tsx and Jest apply their source maps.
+ * Uses the program's formatter, in which tools such as tsx and Jest apply their source maps. If its output is not a stack trace, uses the
+ * runtime's own.
  * @param {Function} callee
  */
-function formatStack(callee) {
-  const error = new Error();
-  Error.captureStackTrace(error, callee);
-  return String(error.stack);
+function readFrames(callee) {
+  const read = () => {
+    const error = new Error();
+    Error.captureStackTrace(error, callee);
+    return userFrames(String(error.stack));
+  };
+  const frames = attempt(read);
+  if (frames?.length) return frames;
+  const formatter = Error.prepareStackTrace;
+  try {
+    setFormatter(undefined);
+    return read();
+  } finally {
+    setFormatter(formatter);
+  }
 }
 
 /** @param {number} limit */
@@ -131,9 +143,9 @@ function displayPath(path) {
   return shown.replaceAll(sep, '/').slice(-PATH_LENGTH_MAX);
 }
 
-/** @param {string} stack */
-function describe(stack) {
-  const frames = userFrames(stack).map(toSource);
+/** @param {Function} callee */
+function describe(callee) {
+  const frames = readFrames(callee).map(toSource);
   const distinct = new Map(frames.map((frame) => [`${frame.path}:${frame.line}`, frame]));
   const own = [...distinct.values()].filter(({ path }) => !isDependency(path)).slice(0, CALLERS_MAX);
   const callers = own.map(({ path, line }) => ({ file: displayPath(path), line }));
@@ -150,7 +162,7 @@ function siteOf(stack, callee) {
     stacks.clear();
     stacksBytes = 0;
   }
-  node.site ??= describe(formatStack(callee));
+  node.site ??= describe(callee);
   return node.site;
 }
 
