@@ -76,8 +76,8 @@ def test_a_late_job_is_kept(t, has_owner, marker):
 
 def test_a_job_that_takes_the_freed_key_is_kept(t):
     first = replace(t, "first")
-    code, error, late = confirm_with_race(t, ["replay", first], lambda: replace(t, "late"), after_removal(t, first))
-    contains(error, "Deduplicated", f"{first}` was deleted")
+    code, error, late = confirm_with_race(t, ADD, lambda: replace(t, "late"), after_removal(t, first))
+    contains(error, "Saved a copy of 1 job")
     assert (code, real_owner(t), saved(t)) == (3, late, [(first, {"v": "first"})])
 
 

@@ -193,6 +193,14 @@ def test_bunqueue_does_not_list_a_late_job_that_has_started(t):
 
 
 @on("bunqueue")
+def test_bunqueue_does_not_list_an_owner_that_has_just_completed(t):
+    t.server.add("q", key="k", removeOnComplete=True)
+    add = ["add", "--key", "k", "--replace", "--data", "{}"]
+    code, error, _ = confirm_with_race(t, add, lambda: t.server.complete("q", t.server.take("q")))
+    assert (code, "copy" in error, copies(t.address)) == (0, False, [])
+
+
+@on("bunqueue")
 def test_bunqueue_names_a_late_job_that_a_burst_hides(t):
     def race():
         job = replace(t, "late")

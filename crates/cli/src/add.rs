@@ -50,7 +50,8 @@ pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<
         }))),
         false => terminal::print(report.message),
     }
-    Ok(0)
+    // Another job took the key between the steps of a replace.
+    Ok(if result.replaced.is_some() && !report.is_created { CHANGED } else { 0 })
 }
 
 pub async fn replay(

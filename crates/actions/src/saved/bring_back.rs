@@ -23,6 +23,8 @@ const RESTORED: &str = "Payloads, options, order and due times are kept. Generat
     restored, and the jobs join the queue as new adds.";
 const KEY_WAS_FREE: &str =
     "The job has not held its key or ID since the removal, so a later add may already have done the work.";
+const CHECK_QUEUE: &str =
+    "If it is not in the queue and has not run, bring back only that job (`--removed ID --again`).";
 const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free, or remove the other job first.";
 
 /// The plan to bring back the selected copies.
@@ -177,11 +179,11 @@ impl BringBack {
             text::replayed(saved).or(logged_replay.map(|seq| format!("Add #{seq} has already replayed the job.")));
         if let (Some(replayed), false) = (&replayed, repeats) {
             self.has_replayed = true;
-            self.skipped.add(
-                if saved.replayed_as.is_some() || logged_replay.is_some() { REPLAYED } else { "sent" },
-                saved,
-                replayed,
-            );
+            if saved.replayed_as.is_some() || logged_replay.is_some() {
+                self.skipped.add(REPLAYED, saved, replayed);
+            } else {
+                self.skipped.add("sent", saved, format!("{replayed} {CHECK_QUEUE}"));
+            }
             return Ok(());
         }
         let mut step =

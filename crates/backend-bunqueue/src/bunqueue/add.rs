@@ -119,8 +119,8 @@ async fn send_unchanged(client: &Client, request: &AddRequest, is_id_in_use: boo
     let failed = snapshot.take_failed(&id);
     snapshot.owner.take_if(|owner| *owner == id);
     let mut last_owner = snapshot.take_owner(now);
-    let has_kept_owner =
-        last_owner.take_if(|found| parse::job(&found.record).is_some_and(|job| !is_replaceable(&job))).is_some();
+    let has_kept_owner = snapshot.is_key_free
+        || last_owner.take_if(|found| parse::job(&found.record).is_some_and(|job| !is_replaceable(&job))).is_some();
     let owner = snapshot.owner.or(owner).filter(|_| replaces && !has_kept_owner);
     let decision = match (is_new, &owner) {
         (true, Some(owner)) if is_gone(client, owner).await => Decision::Replaced,

@@ -34,6 +34,7 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
     }
     match add_plain(client, request).await {
         Ok(PlainAdd::Created(id)) => Ok(Some(created(id, replaced))),
+        Ok(_) if replaced.is_none() => Ok(None),
         Ok(PlainAdd::Duplicate(newer)) => {
             Ok(Some(AddResult { replaced, ..AddResult::new(Decision::ExistingKey, newer.id) }))
         }
@@ -60,9 +61,10 @@ async fn remove(client: &Client, request: &AddRequest, owner: &Job) -> Result<bo
     };
     if !may_delete(request, owner) {
         return match keys::find(client, &owner.queue.name, owner.key.as_deref().unwrap_or_default(), 0).await {
-            Ok(None) | Err(Error { kind: ErrorKind::TooLarge, .. }) => {
-                Err(refusal("but the preview could not find it. Try again, or remove that job first"))
-            }
+            Ok(None) => Err(refusal("but the preview could not find it. Try again, or remove that job first")),
+            Err(error) if error.kind == ErrorKind::TooLarge => Err(refusal(
+                "but the queue is too large for the preview to find it. To continue, remove that job first",
+            )),
             _ => Ok(false),
         };
     }

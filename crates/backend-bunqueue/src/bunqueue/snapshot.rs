@@ -29,6 +29,8 @@ pub struct SnapshotQuery<'a> {
 #[derive(Default)]
 pub struct Snapshot {
     pub owner: Option<String>,
+    /// False if the key was held, or was not read.
+    pub is_key_free: bool,
     records: Vec<PackedRecord>,
 }
 
@@ -83,6 +85,7 @@ impl<'a> SnapshotQuery<'a> {
                 && (index < reads.len() || position < added.position)
             {
                 snapshot.owner = parse::string(owner);
+                snapshot.is_key_free = owner.is_null();
             }
             snapshot.records.extend(records_in(&body));
         }
