@@ -7,7 +7,7 @@ const { fileURLToPath, pathToFileURL } = require('node:url');
 const { attempt, settings } = require('./run.cjs');
 const { isDependency, userFrames } = require('./shared.cjs');
 
-const { captureStackTrace } = Error;
+const NativeError = Error;
 const IS_BUN = 'bun' in process.versions;
 const CALLERS_MAX = 5;
 const STACK_FRAMES_MAX = 30;
@@ -24,10 +24,10 @@ const PATH_LENGTH_MAX = 500;
 const stacks = new Map();
 let stacksBytes = 0;
 /**
- * A capture is faster into an object that already has a stack, and in V8 fastest into an error.
+ * In Bun, a capture is fastest into an object that already has a stack. In Node, a new error is faster.
  * @type {{ stack?: any }}
  */
-const holder = IS_BUN ? {} : new Error();
+const holder = {};
 /** @type {Map<string, { map: import('node:module').SourceMap, base: URL } | undefined>} */
 const sourceMaps = new Map();
 
@@ -52,7 +52,9 @@ function childOf(node, key) {
  */
 function findStack(_error, frames) {
   let node = stacks;
-  for (const frame of frames) {
+  // The first frame is the hook's own.
+  for (let index = 1; index < frames.length; index++) {
+    const frame = /** @type {NodeJS.CallSite} */ (frames[index]);
     const file = frame.getFileName();
     // The position is cheaper than the line.
     if (!file?.startsWith('node:')) node = childOf(childOf(node, file), frame.getPosition());
@@ -179,12 +181,13 @@ function beginCapture() {
  * Restores the program's formatter, and describes the captured stack.
  * @param {ReturnType<typeof beginCapture>} program
  * @param {Function} callee
+ * @param {typeof holder} captured
  */
-function endCapture({ limit, formatter }, callee) {
+function endCapture({ limit, formatter }, callee, captured) {
   try {
     let stack;
     try {
-      stack = holder.stack;
+      stack = captured.stack;
     } finally {
       setFormatter(formatter);
     }
@@ -207,8 +210,9 @@ function withCallSite(handle) {
   return function method(...args) {
     const program = beginCapture();
     try {
-      captureStackTrace(holder, method);
-      return handle(this, args, endCapture(program, method));
+      const captured = IS_BUN ? holder : new NativeError();
+      if (IS_BUN) NativeError.captureStackTrace(holder, method);
+      return handle(this, args, endCapture(program, method, captured));
     } finally {
       // The formatter is still ours if the stack overflowed during the capture.
       setFormatter(program.formatter);

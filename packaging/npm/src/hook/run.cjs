@@ -2,16 +2,16 @@
 'use strict';
 const { appendFileSync, constants, existsSync } = require('node:fs');
 const { kill } = require('node:process');
-// Taken before the program can install fake timers.
-const { setTimeout } = require('node:timers');
 
 const CHECK_INTERVAL_MS = 100;
+/** Taken before the program can install fake timers. Node's monotonic clocks are slower to read. */
+const readClock = Date.now;
 
 /** @type {{ run: string, pid: number, port: number, root: string, reports: string }} */
 const settings = attempt(() => JSON.parse(String(process.env.ONCEOVER_RUN))) ?? {};
 /** @type {Set<string>} */
 const reported = new Set();
-let isCheckDue = true;
+let checkedAt = -Infinity;
 let wasRunning = true;
 
 /**
@@ -31,10 +31,9 @@ function attempt(action, first, second) {
 
 /** Returns false in a daemon that has outlived the command, because another server may have the broker's port by then. */
 function isRunning() {
-  if (wasRunning && isCheckDue) {
-    isCheckDue = false;
-    // A timer costs less than reading the clock for each add.
-    setTimeout(() => (isCheckDue = true), CHECK_INTERVAL_MS).unref();
+  const now = readClock();
+  if (wasRunning && Math.abs(now - checkedAt) > CHECK_INTERVAL_MS) {
+    checkedAt = now;
     // Signal 0 only tests whether the process exists.
     wasRunning = Boolean(attempt(() => settings.pid && existsSync(settings.reports) && kill(settings.pid, 0)));
   }
