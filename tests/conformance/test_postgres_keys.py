@@ -1,21 +1,30 @@
 """On PostgreSQL, bunqueue can report the wrong owner of a key. Onceover finds the real one, and replaces only a job that it has saved."""
+import contextlib
+
 import pytest
 
 from attach.bunqueue_servers import Postgres
-from conformance.drivers import HOUR, Bunqueue
+from conformance.drivers import HOUR, TOKEN, Bunqueue
+from conformance.session import Session
 from conformance.test_replace_races import confirm_with_race, replace
 from conformance.test_saved_jobs import copies, in_queue, rows, run, undo
 from kit.assertions import contains
-from kit.proxy import Disconnect
+from kit.proxy import Disconnect, Proxy, Relay
 
 ADD = ["add", "--key", "k", "--replace", "--delay", "1h", "--data", '{"v":"ours"}']
+pytestmark = pytest.mark.usefixtures("own_activity_log")
 
 
-def on_postgres(stack):
-    return Bunqueue(stack, stack.enter_context(Postgres()))
+@pytest.fixture
+def t(running):
+    """Each test gets a new server, because its cache can keep the jobs of an obliterated queue."""
+    with contextlib.ExitStack() as stack:
+        driver = Bunqueue(stack, running(start_postgres).create_database())
+        yield Session(None, driver, stack.enter_context(Proxy(driver.port)), "q")
 
 
-pytestmark = [pytest.mark.usefixtures("own_activity_log"), pytest.mark.parametrize("server", [(on_postgres,)], ids=["postgres"])]
+def start_postgres(stack):
+    return stack.enter_context(Postgres())
 
 
 def saved(t):
@@ -47,6 +56,21 @@ def test_a_finished_job_does_not_hide_the_owner(t, state):
     assert (back["decision"], real_owner(t), t.server.data("q", back["job"])) == ("replaced", back["job"], {"v": "owner"})
     run(*in_queue(t, "release", "k", "--yes"))
     assert real_owner(t) != back["job"]
+
+
+def test_a_list_skips_jobs_that_are_gone_when_their_state_is_read(t):
+    def hook(command, forward):
+        response = forward(command)
+        for job in response.get("jobs", []):
+            if job["id"] in jobs[::2]:
+                job["state"] = "unknown"
+        return response
+
+    jobs = [t.server.add_in_state("q", "failed") for _ in range(8)]
+    with Relay(t.server.port, hook) as relay:
+        assert {row["id"] for row in rows("jobs", relay.url, AUTH_TOKENS=TOKEN)} == set(jobs[1::2])
+        run("clean", relay.url, "q", "--state", "failed", "--older-than", "0", "--yes", AUTH_TOKENS=TOKEN)
+    assert [t.server.state("q", job) for job in jobs] == ["failed", None] * 4
 
 
 def test_a_retry_names_the_hidden_owner(t):

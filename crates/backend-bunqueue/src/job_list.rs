@@ -153,7 +153,7 @@ impl JobList {
         let Some(last) = self.cached.run.len().checked_sub(1) else { return Ok(None) };
         if self.offset as usize + last >= self.cached.unchanged_rows {
             let request = page_request(&self.id, self.offset + last as u64, 1);
-            let found = parse::rows(&self.client.connection.query(request).await?["jobs"], Row::new)?.pop();
+            let found = parse::listed_jobs(&self.client.connection.query(request).await?, Row::new)?.pop().flatten();
             let Some(found) = found.filter(|found| found.job.id == self.cached.run[last].job.id) else {
                 self.cached.is_behind = true;
                 self.cached.misses += 1;
@@ -168,14 +168,16 @@ impl JobList {
     async fn download(&mut self) -> Result<Vec<Row>, Error> {
         let request = |limit| page_request(&self.id, self.offset, limit);
         let page = self.client.connection.query_page(&mut self.size, request).await?;
-        let rows = parse::rows(&page.response["jobs"], |record| {
+        let listed = parse::listed_jobs(&page.response, |record| {
             let mut row = Row::new(record)?;
             if self.with_options {
                 row.job.links.options = listed_options::of_record(record);
             }
             Some(row)
         })?;
-        self.is_at_end = (rows.len() as u64) < page.limit;
+        self.is_at_end = (listed.len() as u64) < page.limit;
+        self.offset += listed.iter().filter(|row| row.is_none()).count() as u64;
+        let rows: Vec<Row> = listed.into_iter().flatten().collect();
         self.has_large_rows |= page.was_retried;
         let is_downloaded = |cached: &Row| rows.iter().any(|row| row.job.id == cached.job.id);
         if let Some(reached) = self.cached.run.iter().rposition(is_downloaded) {

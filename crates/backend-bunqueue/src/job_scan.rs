@@ -31,9 +31,11 @@ impl JobScan {
     pub async fn next(&mut self, client: &Client) -> Result<Vec<Job>, Error> {
         let request = |limit: u64| job_list::request(&self.queue, self.state, self.offset, limit + 1);
         let page = client.connection.query_page(&mut self.size, request).await?;
-        let mut jobs = parse::rows(&page.response["jobs"], parse::job)?;
-        let identity = |job: &Job| hash_of(&(&job.id, job.added_at));
-        if self.offset > 0 && !jobs.iter().any(|job| self.seen.contains(&identity(job))) {
+        let jobs = parse::listed_jobs(&page.response, parse::job)?;
+        let identities = parse::rows(&page.response["jobs"], |job| {
+            Some(hash_of(&(&job["id"], parse::timestamp(&job["createdAt"]))))
+        })?;
+        if self.offset > 0 && !identities.iter().any(|identity| self.seen.contains(identity)) {
             self.offset = self.offset.saturating_sub(page.limit);
             self.misses += 1;
             if self.misses > MISSES_MAX {
@@ -45,7 +47,12 @@ impl JobScan {
         self.misses = 0;
         self.is_at_end = jobs.len() as u64 <= page.limit;
         self.offset += page.limit;
-        jobs.retain(|job| self.seen.insert(identity(job)));
-        Ok(jobs)
+        let mut unseen = Vec::new();
+        for (job, identity) in jobs.into_iter().zip(identities) {
+            if self.seen.insert(identity) {
+                unseen.extend(job);
+            }
+        }
+        Ok(unseen)
     }
 }

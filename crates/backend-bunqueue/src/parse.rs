@@ -11,6 +11,11 @@ pub fn rows<T>(array: &Value, parse: impl Fn(&Value) -> Option<T>) -> Result<Vec
     rows.ok_or_else(|| Error::new(ErrorKind::Other, message))
 }
 
+/// Parses a response to `GetJobs`. bunqueue looks up the states afterward, and a job that is gone by then becomes `None`.
+pub(crate) fn listed_jobs<T>(response: &Value, parse: impl Fn(&Value) -> Option<T>) -> Result<Vec<Option<T>>, Error> {
+    rows(&response["jobs"], |record| if record["state"] == "unknown" { Some(None) } else { parse(record).map(Some) })
+}
+
 /// Returns a queue name without a prefix, since the protocol has no prefixes.
 pub fn queue(name: &str) -> QueueName {
     QueueName { prefix: None, name: name.to_owned() }

@@ -20,6 +20,11 @@ impl Rejection {
         matches!(&*self.reason, "Job not found" | "Cron job not found")
     }
 
+    /// Returns whether `Cancel` found no job that it could remove.
+    pub(crate) fn is_not_cancelable(&self) -> bool {
+        self.reason == "Job not found or cannot be cancelled"
+    }
+
     /// Returns whether an add with `extend` reset the key's TTL and was then rejected.
     pub fn is_extended(&self) -> bool {
         self.reason.contains("(extended TTL)")

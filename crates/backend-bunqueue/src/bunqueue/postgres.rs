@@ -12,8 +12,8 @@ const UNFINISHED: [&str; 6] = ["waiting", "paused", "prioritized", "delayed", "w
 const PAGE_ROWS_MAX: u64 = 256;
 const SEARCH_BYTES_MAX: usize = 4 * ROUND_TRIP_BYTES;
 
-/// Returns whether the server uses PostgreSQL. No command reports that, but only then does `GetState` wait for I/O, so that a later
-/// `Ping` overtakes it.
+/// Returns whether the server uses PostgreSQL. No command reports that, but only then is `GetLogs` asynchronous, so that a later
+/// `Ping` overtakes it. Most other reads are asynchronous with any storage.
 pub async fn is_in_use(client: &Client) -> Result<bool, Error> {
     if client.kind() != ServerKind::Bunqueue {
         return Ok(false);
@@ -21,15 +21,15 @@ pub async fn is_in_use(client: &Client) -> Result<bool, Error> {
     if let Some(is_in_use) = client.uses_postgres.get() {
         return Ok(*is_in_use);
     }
-    let state = pack(&json!({ "cmd": "GetState", "id": "onceover-probe" }));
+    let logs = pack(&json!({ "cmd": "GetLogs", "id": "onceover-probe" }));
     let ping = pack(&json!({ "cmd": "Ping" }));
     let mut backoff = Backoff::default();
     loop {
         // A pipeline does not reconnect.
         client.now().await?;
-        let responses = client.connection().send_all_with_bodies(&[&state, &ping], &|| false).await?;
-        if let [Some(state), Some(ping)] = &responses[..] {
-            return Ok(*client.uses_postgres.get_or_init(|| ping.position < state.position));
+        let responses = client.connection().send_all_with_bodies(&[&logs, &ping], &|| false).await?;
+        if let [Some(logs), Some(ping)] = &responses[..] {
+            return Ok(*client.uses_postgres.get_or_init(|| ping.position < logs.position));
         }
         if !backoff.wait().await {
             return Err(rate_limit::error());

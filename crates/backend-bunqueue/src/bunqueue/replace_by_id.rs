@@ -68,8 +68,17 @@ async fn remove(client: &Client, request: &AddRequest, owner: &Job) -> Result<bo
             _ => Ok(false),
         };
     }
-    if client.connection().execute_now(json!({ "cmd": "Cancel", "id": owner.id })).await?.is_ok() {
+    let Err(rejection) = client.connection().execute_now(json!({ "cmd": "Cancel", "id": owner.id })).await? else {
         return Ok(true);
+    };
+    // After a database error, the job may be gone all the same.
+    if !rejection.is_not_cancelable() {
+        let message = format!(
+            "Nothing was added, but job {} may have been removed. {}",
+            owner.id,
+            Error::from(rejection).message
+        );
+        return Err(Error::new(ErrorKind::Unconfirmed, message));
     }
     match read_job(client, &owner.id).await? {
         Some(job) if is_replaceable(&job) => {
