@@ -132,6 +132,9 @@ def test_a_replaced_add_names_the_job_that_will_run(place) -> None:
     same((work["heading"], work["isMissing"]), ("Replaced by job 3", False))
     if place.is_local:
         contains(place.ask("dryRun", **place.ask("draft", seq=1)["add"])["warning"], "older payload will replace the newer one of job `3`")
+        for payload, is_older in [('{ "v": 1 }', True), ('{"v":4}', False)]:
+            edited = place.ask("draft", seq=1)["add"] | {"dataText": payload}
+            same("older payload" in place.ask("dryRun", **edited)["warning"], is_older)
         same(place.ask("replayAddsPreview", adds={"seqs": [1]})["total"], 0)
     else:
         contains(onceoverd("replay", place.server.url, "--queue", "mail", "--not-run", "--yes")[2], "has no add log")

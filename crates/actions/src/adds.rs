@@ -144,9 +144,11 @@ impl Warnings {
         {
             *last += &format!(" {}", copies.text);
         }
-        let status = original_status(backend, plan).await?;
+        // The status and the age of the original add say nothing about a new payload.
+        let status =
+            if plan.has_new_payload { StatusReport::default() } else { original_status(backend, plan).await? };
         let deletes_work = plan.prediction.deletes_unfinished_work();
-        let newer = status.newer.clone().or_else(|| newer_owner(plan));
+        let newer = status.newer.clone().or_else(|| newer_owner(plan)).filter(|_| !plan.has_new_payload);
         let older = newer.map(|newer| older_payload_warning(&newer, deletes_work));
         let redundant = redundant_replay_note(&status).filter(|_| decision.outcome() == Outcome::Created);
         let mut warnings = Warnings { losses, older, redundant, twin: None, note: None };
@@ -209,12 +211,7 @@ async fn plan_original(backend: &Guarded, original: OriginalAdd, payload: Option
             summary += &format!(" {}", visible_sentence(&caveat.to_string()));
         }
     }
-    let mut warnings = Warnings::read(backend, &plan, true).await?;
-    // These two describe the original payload.
-    if payload.is_some_and(|payload| payload != original.request.job.data) {
-        warnings.older = None;
-        warnings.redundant = None;
-    }
+    let warnings = Warnings::read(backend, &plan, true).await?;
     if let Some(note) = &warnings.redundant {
         summary += &format!(" {note}");
     }

@@ -3,13 +3,13 @@
 use crate::bunqueue::keys::owner_id;
 use crate::bunqueue::postgres;
 use crate::change::key_taken;
+use crate::packed::pack;
 use crate::page_size::size_of_value;
 use crate::{Client, ServerKind, job_list, parse};
 use bytes::BytesMut;
 use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Error, JobState, ListCursor, TwinSearch};
-use onceover_wire::json::write_json;
 use serde_json::json;
 use std::collections::BTreeSet;
 
@@ -98,7 +98,7 @@ impl Client {
             if !search.may_read() {
                 break;
             }
-            let requests: Vec<BytesMut> = ids.iter().map(|id| encode_get_job(id)).collect();
+            let requests: Vec<BytesMut> = ids.iter().map(|id| pack(&json!({ "cmd": "GetJob", "id": id }))).collect();
             let requests: Vec<&[u8]> = requests.iter().map(|request| &request[..]).collect();
             // `send_all` does not reconnect, and another task's request may have lost the connection.
             self.connection.query(json!({ "cmd": "Ping" })).await?;
@@ -121,10 +121,4 @@ impl Client {
         let response = self.connection.query(json!({ "cmd": "GetState", "id": id })).await?;
         Ok(response["state"].as_str().and_then(JobState::parse).is_some_and(JobState::is_unfinished))
     }
-}
-
-fn encode_get_job(id: &str) -> BytesMut {
-    let mut request = BytesMut::new();
-    write_json(&mut request, &json!({ "cmd": "GetJob", "id": id }));
-    request
 }

@@ -2,7 +2,7 @@
 //! would delete anything else.
 
 use crate::{
-    AddEdits, AddRequest, AddResult, Backend, BoxFuture, Capability, Guarded, Intent, Job, JobState, NewJob,
+    AddEdits, AddRequest, AddResult, Backend, BoxFuture, Capability, Content, Guarded, Intent, Job, JobState, NewJob,
     OriginalAdd, Plan, Prediction, QueueName, Refusal, Result,
 };
 
@@ -40,6 +40,8 @@ pub struct AddJob {
     pub request: AddRequest,
     /// The decision at the time of the preview.
     pub prediction: Prediction,
+    /// Whether an edit has changed the payload.
+    pub has_new_payload: bool,
     /// The job by which the user selected a replay, and whether its payload matters.
     pub(crate) selected: Option<(Box<Job>, bool)>,
 }
@@ -77,7 +79,11 @@ impl Guarded {
             let prediction = self.predict_add(&prepared).await?;
             let intent = Intent::Add { request: &prepared.request, is_duplicate: prediction.held.is_some() };
             self.check_intent(&prepared.request.queue, intent).await?;
-            Ok(self.plan(AddJob { request: prepared.request, prediction, selected: None }))
+            let has_new_payload = edits
+                .data
+                .as_deref()
+                .is_some_and(|data| !Content::from(data).is_same_json(&base.job.data.as_str().into()));
+            Ok(self.plan(AddJob { request: prepared.request, prediction, has_new_payload, selected: None }))
         })
     }
 

@@ -123,7 +123,7 @@ impl Guarded {
         })
     }
 
-    /// Saves a job that an add has found in its way, and then asks the server whether it is gone. Returns whether a copy was stored.
+    /// Saves a job that an add has found in its way, and then asks the server whether it is gone. Returns whether its copy remains.
     pub(crate) async fn save_late_copy(&self, late: LateCopy) -> bool {
         let Some(store) = current_store().ok().filter(|store| store.retention().is_some()) else { return false };
         let LateCopy { job, read, now } = late;
@@ -137,7 +137,7 @@ impl Guarded {
             Ok(false) => Fate::Removed,
             Err(_) => Fate::Unknown,
         };
-        let is_stored = number.is_ok();
+        let is_stored = number.is_ok() && fate != Fate::Kept;
         store.settle(vec![(number, fate)]);
         is_stored
     }

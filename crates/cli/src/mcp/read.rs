@@ -227,7 +227,14 @@ impl McpServer {
 
 impl McpServer {
     async fn describe_job(&self, backend: &dyn Backend, queue: &str, id: &str) -> Response {
-        let mut detail = jobs::find(backend, queue, id).await.map_err(error_message)?;
+        let mut detail = match jobs::find(backend, queue, id).await {
+            Err(onceover_actions::ActionError::Refused(message))
+                if crate::removed::exists(&self.backend, &self.archive, queue, id).await =>
+            {
+                return Err(format!("{message} The job was removed. To see its record, set `removed`."));
+            }
+            found => found.map_err(error_message)?,
+        };
         self.backend.add_runs(&mut detail).await.map_err(error_message)?;
         let note = crate::jobs::why_not_running(backend, &detail.job).await.map_err(error_message)?;
         let note = note.map(|note| format!("\n{note}")).unwrap_or_default();
