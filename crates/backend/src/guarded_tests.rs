@@ -132,6 +132,7 @@ async fn changes_need_write_access() {
         let add = guarded.plan(AddJob {
             request: crate::AddRequest::default(),
             prediction: crate::Prediction::default(),
+            has_new_payload: false,
             selected: None,
         });
         assert_eq!(guarded.add(add).await.unwrap_err().kind, ErrorKind::ReadOnly);
