@@ -17,10 +17,11 @@ import sys
 import threading
 import time
 import urllib.request
+from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import Broker  # noqa: E402
-from kit.assertions import PATIENCE_S  # noqa: E402
+from kit.assertions import PATIENCE_S, until  # noqa: E402
 
 # So many adds are kept in the window's log, and so many ids of removed jobs.
 KEPT = 50_000
@@ -189,16 +190,23 @@ class Soak:
     def sample(self):
         """What the process holds now: MB of memory, handles, threads, MB of the file and of its log."""
         proc = f"/proc/{self.broker.process.pid}"
-        with open(f"{proc}/status", encoding="ascii") as file:
-            status = dict(line.split(":", 1) for line in file)
         sizes = {name: os.path.getsize(os.path.join(self.broker.data, name)) / 1e6 for name in os.listdir(self.broker.data)}
         return {
             "rss": self.broker.memory_mib(),
             "handles": len(os.listdir(f"{proc}/fd")),
-            "threads": int(status["Threads"]),
+            "threads": until("the checkpoint thread ends", lambda: count_threads(proc)),
             "file": sum(size for name, size in sizes.items() if name.endswith(".db")),
             "wal": sum(size for name, size in sizes.items() if name.endswith("-wal")),
         }
+
+
+def count_threads(proc):
+    """Returns None during a checkpoint, which has a thread of its own, or if a thread has just ended."""
+    try:
+        names = [file.read_text().strip() for file in Path(proc).glob("task/*/comm")]
+    except OSError:
+        return None
+    return None if "onceover-merge" in names else len(names)
 
 
 def judge(samples, troubles, growth_max):
