@@ -58,6 +58,9 @@ def test_settings(both):
         else:
             raise AssertionError(f"{request} was accepted")
     assert both.local_key()
+    stage.click("settings.connection.edit")
+    expect(stage.at("connect.address")).to_have_value(both.redis.url)
+    stage.press("Escape")
     stage.click("settings.local")
     stage.see("settings.data.empty")
 

@@ -83,7 +83,7 @@ def test_jobs_come_back_with_their_bytes_order_and_due_times(t):
     before = {job: stored(t, job) for job in [*waiting, delayed]}
     [due] = rows(*in_queue(t, "jobs", "--state", "delayed"))
     output = run(*in_queue(t, "remove", "--all", "--state", "waiting", "--state", "delayed", "--yes")).stderr
-    contains(output, "A copy of 13 jobs is saved")
+    contains(output, "A copy of 13 jobs will be kept")
     added = {row["id"]: row["job"] for row in undo(output)}
     assert {old: stored(t, new) for old, new in added.items()} == before
     assert undo(output, code=3) == []
@@ -311,7 +311,9 @@ def test_a_flow_can_only_be_read_or_replayed_locally(t):
     parent, child = t.server.add_flow("q")
     t.at = t.rpc("openPlace", address=t.address)["address"]
     t.change("allowChanges", allowed=True)
-    change = confirm(t, "removeFlow", id=f"q/{parent}")["savedChange"]
+    result = confirm(t, "removeFlow", id=f"q/{parent}")
+    change = result["savedChange"]
+    assert result["canBringBack"] is False and "--change" not in run(*in_queue(t, "jobs", "--removed")).stderr
     contains(run(*in_queue(t, "replay", "--change", change, "--yes"), code=3).stderr, "No job can be brought back", "belonged to a flow")
     run(*in_queue(t, "replay", "--removed", child, "--local", "--local-port", t.host.port, "--yes"))
 

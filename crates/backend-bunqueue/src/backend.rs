@@ -20,7 +20,7 @@ const NOT_ON_CONNECTION: &str = "For bunqueue queues, this action is available o
 const NO_ADD_LOG: &str =
     "bunqueue has no add log. It reports decisions only to live subscribers, and never reports extended TTLs.";
 const CLEANS_ALL_STATES: &str = "bunqueue cleans waiting, prioritized and delayed jobs only all together. Use `onceoverd remove \
-    --state STATE --all` instead.";
+    ADDRESS --queue QUEUE --state STATE --all` instead.";
 const DEFERRED_ADD_STAYS: &str =
     "An Onceover broker stores a deferred add with its job, so a release cannot discard it. Remove the job instead.";
 

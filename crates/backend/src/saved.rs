@@ -97,6 +97,9 @@ pub struct CopyFacts {
     pub is_same_server: bool,
     /// The job that the last confirmed replay created.
     pub brought_back_as: Option<String>,
+    /// Whether the job has a [`Tie`], and so cannot be brought back.
+    #[serde(skip)]
+    pub is_tied: bool,
 }
 
 /// What a job belongs to.

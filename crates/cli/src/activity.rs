@@ -80,5 +80,5 @@ fn saved_jobs_hint(entry: &Entry) -> Option<String> {
     let address = &entry.server.address;
     let server = if address.starts_with("local:") { &[][..] } else { std::slice::from_ref(address) };
     let command = shell::flags_only("jobs", server, &[("change", entry.change.as_deref()?)])?;
-    Some(format!("To list the jobs: {command} --removed"))
+    Some(format!("To list the jobs that it deleted: {command} --removed"))
 }

@@ -102,7 +102,8 @@ pub async fn list(
         for mut job in page.rows.into_iter().take(remaining) {
             has_gone |= job.state == JobState::Gone && !removed;
             if undo.is_none()
-                && let Some(saved) = job.links.saved.as_ref().filter(|saved| saved.brought_back_as.is_none())
+                && let Some(saved) =
+                    job.links.saved.as_ref().filter(|saved| saved.brought_back_as.is_none() && !saved.is_tied)
             {
                 let queue = job.queue.to_string();
                 undo =
@@ -123,11 +124,12 @@ pub async fn list(
     }
     too_large.iter().for_each(note);
     if !rows.is_empty() {
-        terminal::print_table(["ID", "QUEUE", "NAME", "STATE", "ADDED", "ERROR OR PAYLOAD"], rows);
+        let time = if removed { "REMOVED" } else { "ADDED" };
+        terminal::print_table(["ID", "QUEUE", "NAME", "STATE", time, "ERROR OR PAYLOAD"], rows);
     }
     if let (Some(command), false) = (undo, json) {
         note(format!(
-            "To bring back the jobs of the last removal:\n  {command}\nFor one job, pass --removed ID instead of --change."
+            "To bring back the jobs of the last removal that can be undone:\n  {command}\nFor one job, pass --removed ID instead of --change."
         ));
     }
     if has_gone {
@@ -362,9 +364,10 @@ fn cells(job: &Job) -> [Text; 6] {
         Some((end, _)) => format!("{}…", &summary[..end]),
         None => summary.into_owned(),
     };
-    let (queue, added) = (job.queue.to_string(), job.added_at.map(table_time).unwrap_or_default());
+    let queue = job.queue.to_string();
+    let time = job.removed_at.or(job.added_at).map(table_time).unwrap_or_default();
     let state = Text::styled(state_style(job.state), state_label(job));
-    [Text::from(&job.id), queue.into(), Text::from(&job.name), state, Text::styled(Style::Dim, added), summary.into()]
+    [Text::from(&job.id), queue.into(), Text::from(&job.name), state, Text::styled(Style::Dim, time), summary.into()]
 }
 
 pub fn state_label(job: &Job) -> String {

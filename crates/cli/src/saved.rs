@@ -55,24 +55,13 @@ pub async fn with_progress<T>(archive: &Archive, total: u64, change: impl Future
     }
 }
 
-/// Returns the last job that a command or tool has saved, and whether it can be brought back.
-pub fn last_saved(archive: &Archive) -> Option<(Job, bool)> {
-    if archive.receipt().saved == 0 {
-        return None;
-    }
-    let selection = Selection { change: Some(archive.change.clone()), ..saved::select(archive, None).ok()? };
-    let page = archive.page(&selection, i64::MAX).ok()?;
-    let can_return = (page.len() as u64) < archive.receipt().saved || page.iter().any(|saved| saved.copy.tie.is_none());
-    Some((page.into_iter().next()?.copy.job, can_return))
-}
-
 /// Says what a command has saved, and how to bring it back.
 pub fn print_receipt(archive: &Archive, address: &ServerUrl) {
     let receipt = archive.receipt();
     if let Some(warning) = text::unsaved_warning(&receipt) {
         terminal::warn(&warning);
     }
-    let Some((job, can_return)) = last_saved(archive) else { return };
+    let Some((job, can_return)) = saved::last_saved(archive) else { return };
     let queue = job.queue.to_string();
     let flags = [("queue", &*queue), ("change", &*archive.change)];
     let Some(command) = shell::flags_only(if can_return { "replay" } else { "jobs" }, &address.arguments(), &flags)
@@ -168,7 +157,8 @@ pub fn erase(
 ) -> Result<u8, Error> {
     let selection = Selection { id: args.id, change: args.change, ..saved::select(archive, args.queue.as_deref())? };
     let jobs = archive.count(&selection).map_err(storage)?;
-    note(format!("{} from {} will be erased from this computer.", plural(jobs, "saved job"), server.title()));
+    let queue = args.queue.map(|queue| format!("{} on ", visible(&queue))).unwrap_or_default();
+    note(format!("{} from {queue}{} will be erased from this computer.", plural(jobs, "saved job"), server.title()));
     if server.system() == System::Onceover {
         note("The broker's add log keeps its own records. To erase those, use Clear log in its UI.");
     }

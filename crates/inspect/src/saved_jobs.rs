@@ -114,6 +114,7 @@ impl Inspector {
 pub(crate) fn add_receipt(result: &mut ActionResult, archive: &Archive) {
     let receipt = archive.receipt();
     result.saved_change = (receipt.saved > 0).then(|| archive.change.clone());
+    result.can_bring_back = saved::last_saved(archive).map(|(_, can_return)| can_return);
     result.detail = joined(result.detail.take().into_iter().chain(saved::text::unsaved_warning(&receipt)));
 }
 

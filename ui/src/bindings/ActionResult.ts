@@ -30,4 +30,8 @@ leftAlone: Array<Skipped>,
 /**
  * The ID under which the action has saved the jobs that it deleted.
  */
-savedChange?: string, revision: number, };
+savedChange?: string, 
+/**
+ * False if those jobs can only be read, like the jobs of a flow.
+ */
+canBringBack?: boolean, revision: number, };

@@ -8,7 +8,7 @@
   let { row }: { row: JobRow } = $props();
 
   const text = $derived.by(() => {
-    if (row.state === 'delayed' && row.runAt !== null) {
+    if (row.state === 'delayed' && row.runAt !== null && !row.removed) {
       if (!live.connected) return '?';
       const left = row.runAt - timeUntil(row.runAt);
       return left > 0 ? `runs in ${timeLeft(left)}` : overdue(-left);

@@ -141,9 +141,9 @@ function offerFor(result: ActionResult, target: Target): ToastOffer | null {
   const { seq, jobId, savedChange: change } = result;
   if (seq != null) return { label: 'View in Adds', run: () => goAt(target, 'adds', { open: String(seq) }) };
   if (change) {
-    const run = () =>
-      target === currentTarget() ? bringBack(change) : goAt(target, 'jobs', { state: 'removed', change });
-    return { label: 'Bring back…', run };
+    const show = () => goAt(target, 'jobs', { state: 'removed', change });
+    if (result.canBringBack === false) return { label: 'Show removed jobs', run: show };
+    return { label: 'Bring back…', run: () => (target === currentTarget() ? bringBack(change) : show()) };
   }
   if (result.code !== 'keyTaken' || !jobId) return null;
   return { label: 'Show owner', run: () => goAt(target, 'jobs', { open: jobId }) };

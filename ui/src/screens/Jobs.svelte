@@ -120,6 +120,7 @@
     },
     entered: { label: 'Failed', width: 100, align: 'right', drop: 5, sort: 'failed' },
     reason: { label: 'Reason', title: 'Failure reason', width: 150, off: true, drop: 9 },
+    removed: { label: 'Removed', width: 100, align: 'right', drop: 8 },
     created: { label: 'Created', width: 100, align: 'right', drop: 8, sort: 'created' },
     size: {
       label: 'Payload',
@@ -135,6 +136,7 @@
     failed: 'id name queue key found error reason attempts entered created size',
   };
   const DEFAULT_LAYOUT = 'id name queue state progress key found error attempts when created size';
+  const REMOVED_LAYOUT = DEFAULT_LAYOUT.replace('created', 'removed');
 
   /** Rare ones stand last and only while they count something, so that the others keep their places. */
   const CHIPS: { state: JobState; count: keyof JobCounts; label: string; rare?: boolean }[] = [
@@ -200,7 +202,7 @@
   let clearSelection = $state(0);
 
   function columnsOf(state: JobState | ''): Column<JobRow>[] {
-    return (LAYOUTS[state] ?? DEFAULT_LAYOUT).split(' ').map((id) => {
+    return (isRemovedList ? REMOVED_LAYOUT : (LAYOUTS[state] ?? DEFAULT_LAYOUT)).split(' ').map((id) => {
       const { drop, sort, ...column } = COLUMNS[id]!;
       const isEssential = (id === 'error' && state === 'failed') || (id === 'when' && state === 'delayed');
       // In an unfiltered list few rows have an error, so that column is the first to go.
@@ -343,6 +345,9 @@
         >{/if}
     {:else if column === 'created'}<span class="t3"
         >{#if row.createdAt !== null}<Moment at={row.createdAt} ago />{/if}</span
+      >
+    {:else if column === 'removed'}<span class="t3"
+        >{#if row.removed}<Moment at={row.removed.at} ago />{/if}</span
       >
     {:else if column === 'when'}<span class="t3"><JobWhen {row} /></span>
     {:else if column === 'worker'}

@@ -1,6 +1,6 @@
 <!-- @component Describes the remote connection, in place of the local broker's settings. -->
 <script lang="ts">
-  import { manageConnections } from '../connections/dialog.svelte';
+  import { editConnection } from '../connections/open.svelte';
   import { live } from '../lib/live.svelte';
   import { colorOf, goHome, nameOf, places, type Place } from '../lib/places.svelte';
   import SettingRow from './SettingRow.svelte';
@@ -21,8 +21,11 @@
   <SettingsGroup title="Connection">
     <SettingRow label={view?.title ?? 'Address'} description={connection.address} testid="settings.connection">
       {#if places.allowed}
-        <button class="btn" type="button" data-testid="settings.connection.edit" onclick={() => manageConnections()}
-          >Edit connection…</button
+        <button
+          class="btn"
+          type="button"
+          data-testid="settings.connection.edit"
+          onclick={() => editConnection(connection.address)}>Edit connection…</button
         >
       {/if}
     </SettingRow>

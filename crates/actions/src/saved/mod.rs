@@ -8,7 +8,7 @@ pub use bring_back::{BringBack, Progress};
 pub use local::{LocalReplay, local_queue};
 
 use onceover_activity::saved::{Archive, SavedJob, Selection, ServerKey};
-use onceover_backend::{BoxFuture, Error, ErrorKind, Guarded, JobDetail, QueueName, QueueSystem, Result};
+use onceover_backend::{BoxFuture, Error, ErrorKind, Guarded, Job, JobDetail, QueueName, QueueSystem, Result};
 use onceover_connect::ServerUrl;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -91,4 +91,15 @@ impl Copies {
 
 pub fn detail(saved: &SavedJob) -> JobDetail {
     JobDetail::of_removed(saved.row(), saved.copy.options.as_str().into())
+}
+
+/// Returns the last job that a change has saved, and whether any of its jobs may be brought back.
+pub fn last_saved(archive: &Archive) -> Option<(Job, bool)> {
+    if archive.receipt().saved == 0 {
+        return None;
+    }
+    let selection = Selection { change: Some(archive.change.clone()), ..select(archive, None).ok()? };
+    let page = archive.page(&selection, i64::MAX).ok()?;
+    let can_return = (page.len() as u64) < archive.receipt().saved || page.iter().any(|saved| saved.copy.tie.is_none());
+    Some((page.into_iter().next()?.copy.job, can_return))
 }

@@ -26,9 +26,9 @@ pub async fn forecast(backend: &Guarded, plan: &dyn Deletions) -> Option<CopiesN
     match (forecast.retention, forecast.saved) {
         (None, _) | (_, 0) => {}
         (Some(period), 1) if forecast.unsaved + forecast.completed == 0 => {
-            sentences.push(format!("A copy is saved {period}."))
+            sentences.push(format!("A copy will be kept {period}."))
         }
-        (Some(period), jobs) => sentences.push(format!("A copy of {} is saved {period}.", plural(jobs, "job"))),
+        (Some(period), jobs) => sentences.push(format!("A copy of {} will be kept {period}.", plural(jobs, "job"))),
     }
     if forecast.completed > 0 {
         sentences.push("Completed jobs are not saved.".to_owned());

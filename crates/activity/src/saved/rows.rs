@@ -57,6 +57,7 @@ impl SavedJob {
             is_confirmed: self.is_confirmed,
             is_same_server: self.is_verified,
             brought_back_as: self.replayed_as.clone(),
+            is_tied: self.copy.tie.is_some(),
         };
         let mut job = self.copy.job.clone();
         job.links.saved = Some(Box::new(facts));

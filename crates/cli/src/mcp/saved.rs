@@ -37,7 +37,7 @@ impl McpServer {
 
     /// Appends how to bring back what this call has deleted.
     pub(super) fn with_receipt(&self, mut response: String) -> String {
-        match saved::last_saved(&self.archive) {
+        match onceover_actions::saved::last_saved(&self.archive) {
             Some((job, true)) => {
                 let call = json!({ "queue": job.queue.to_string(), "change": self.archive.change });
                 response += &format!("\nA copy was saved. To bring it back:\n  replay_add {call}");

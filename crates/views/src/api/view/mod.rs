@@ -211,6 +211,10 @@ pub struct ActionResult {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub saved_change: Option<String>,
+    /// False if those jobs can only be read, like the jobs of a flow.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub can_bring_back: Option<bool>,
     /// What the activity log records, if `ok` and `left_alone` do not say enough.
     #[serde(skip)]
     pub ending: Option<onceover_backend::activity::Ending>,
