@@ -12,7 +12,9 @@ import pytest
 
 from kit.assertions import PATIENCE_S, until
 from kit.broker import ROOT, program
+from kit.ephemeral import EphemeralBroker
 from kit.mcp import Mcp
+from kit.rest import Client
 
 TESTS = Path(ROOT) / "tests"
 BUN = TESTS / "sdk/npm/node_modules/.bin/bun"
@@ -110,6 +112,61 @@ def test_adds_with_extra_waits_keep_their_lines_and_plain_adds_need_no_promise_h
     assert done.stdout == "async ID 0\n", done.stderr
     names = ["early", "bulk", "patched", "late", "alone"] + ["repeated"] * (library != "bullmq6")
     assert {add["name"]: add["callers"][0] for add in rows(broker, "adds")} == {name: place("waits.cjs", name) for name in names}
+
+
+@pytest.mark.parametrize("library", ["bullmq513", "bullmq6", "bull4"])
+def test_a_call_site_follows_its_add_and_survives_a_lost_script_or_connection(broker, library):
+    lines = [
+        "const client = await (queue.backend?.client ?? queue.client); await queue.add('first', {});",
+        "await client.script('flush'); await queue.add('flushed', {});",
+        "client.stream.write = () => client.stream.destroy(); queue.on('error', () => {}); await queue.add('resent', {});",
+        "await client.ping(); const sent = []; const { stream } = client; const { write } = stream;",
+        "stream.write = (bytes) => sent.push(String(bytes).includes('main.mjs')) && write.call(stream, bytes);",
+        "await queue.add('watched', {}); console.log(sent.join());",
+    ]
+    done = run_lines(broker.port, *lines, LIBRARY=library)
+    assert (done.stdout, done.stderr) == ("false,true\n", "Onceover: 4 adds (4 pending). No findings.\n")
+    assert [add["callers"] for add in rows(broker, "adds")] == [[place("main.mjs", name)] for name in ["first", "flushed", "resent", "watched"]]
+
+
+def test_a_late_call_site_belongs_only_to_the_previous_request_and_reaches_its_duplicates(broker):
+    script = """const { Queue } = require('bullmq6');
+        const connection = { host: '127.0.0.1', port: Number(process.env.PORT) };
+        const [one, two] = [1, 2].map(() => new Queue('mail', { connection }));
+        const call = async (queue, ...args) => (await queue.backend.client).call(...args);
+        const send = (queue, line) => call(queue, 'onceover', 'callsite', JSON.stringify({ callers: [{ file: 'a.js', line }] }));
+        for (const queue of [one, two]) await queue.waitUntilReady().then(() => call(queue, 'ping'));
+        await one.add('first', {}, { jobId: 'a' });
+        await two.add('again', {}, { jobId: 'a' });
+        await send(two, 2);
+        await send(one, 1);
+        await send(one, 3);
+        await one.add('other', {});
+        await call(one, 'ping');
+        await send(one, 4);
+        process.exit();"""
+    assert execute("node", "-e", f"(async () => {{ {script} }})()", PORT=str(broker.port)).returncode == 0
+    lines = [[caller["line"] for caller in add.get("callers", []) + add.get("firstCallers", [])] for add in rows(broker, "adds")]
+    assert lines == [[1], [2, 1], []]
+
+
+def test_an_add_whose_response_is_dropped_keeps_its_line():
+    with EphemeralBroker() as broker:
+        Client(broker).good("POST", "/testing/faults", {"queue": "mail", "fault": "drop-response", "count": 1})
+        run_lines(broker.port, "await queue.add('dropped', {});")
+        assert [add["callers"] for add in rows(broker, "adds")] == [[place("main.mjs", "dropped")]] * 2
+
+
+def test_a_check_is_incomplete_if_one_add_went_to_another_server(redis):
+    Path("one.mjs").write_text(f"{OPEN} await queue.add('a', {{}}); {CLOSE}")
+    done = run(0, "sh", "-c", f"node one.mjs && PORT={redis.port} node one.mjs")
+    assert done.returncode == 1 and "1 add (1 pending). No findings, but the check is incomplete." in done.stderr
+
+
+def test_a_temporary_broker_names_an_intended_duplicate_and_the_setup_line_is_harmless_in_node():
+    setup = re.search(r"```js\n(.*)", Path(ROOT, "docs/run.md").read_text())[1]
+    done = run_lines(0, setup, *(f"await queue.add('a', {{ total: {total} }}, {{ deduplication: {{ id: 'k' }} }});" for total in (1, 2)))
+    assert done.returncode == 0 and "No findings" in done.stderr and "This add: `main.mjs:4`. The first: `main.mjs:3`." in done.stderr
 
 
 def test_bun_gets_the_same_stack_for_an_add_that_the_broker_rejects(broker):
@@ -243,6 +300,7 @@ def test_streams_options_and_exit_codes_pass_through(redis):
     assert (done.returncode, done.stdout) == (7, f"typed mine {0o700}\n")
     assert "Web UI: http://" in done.stderr and "No client connected" in done.stderr
     assert [run(0, *command).returncode for command in (["./missing"], ["./open.cjs"], ["sh", "-c", "kill $$"], ["true"])] == [127, 126, 143, 1]
+    assert "sh -c" in run(0, "node main.js").stderr
     assert list(Path("temporary files").glob("*/*.jsonl")) == []
     refused = run(redis.port, "echo", "ran")
     assert (refused.returncode, refused.stdout) == (1, "") and "is not an Onceover broker" in refused.stderr

@@ -12,6 +12,11 @@ impl BrokerHandle {
     /// Passes Redis clients to `handler`, which may block, while the broker listens on loopback without TLS. Call this before it listens.
     pub fn serve_redis(&self, handler: impl Fn(RedisConnection) + Send + Sync + 'static) {
         self.0.listener.redis.get_or_init(|| Arc::new(handler));
+        let accepts = !self.is_ephemeral();
+        let announce =
+            Message::ViewWithoutLog(Box::new(move |core| core.redis_queues.accepts_late_call_sites.set(accepts)));
+        // The core may have stopped.
+        let _ = self.0.inbox.send(announce);
     }
 
     /// Returns the broker's address if Redis clients can use it.

@@ -8,6 +8,7 @@ use hashbrown::HashMap;
 use onceover_broker::Rate;
 use onceover_broker::common::client::Client as Identity;
 use onceover_broker::common::long_wait::LongWait;
+use onceover_engine::time::Timestamp;
 use onceover_keyspace::{Bytes, Wait};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -35,6 +36,8 @@ pub(crate) struct Client {
     pub(crate) rate: Rate,
     pub(crate) errors: u64,
     pub(crate) has_added: bool,
+    /// The time of the add that the previous request has logged, to which `ONCEOVER CALLSITE` refers.
+    pub(crate) last_add_at: Option<Timestamp>,
     pub(crate) name: String,
     pub(crate) library_name: String,
     pub(crate) library_version: String,

@@ -112,7 +112,7 @@ impl State {
                     let rejected = add.rejected_by_storage(error.0.trim_start_matches("ERR "));
                     logged.push(ScriptEvent::Add(Arc::new(rejected), source));
                 }
-                (event @ ScriptEvent::Disconnected(_), _) => logged.push(event),
+                (event @ (ScriptEvent::CallSite(_) | ScriptEvent::Disconnected(_)), _) => logged.push(event),
                 _ => {}
             }
         }

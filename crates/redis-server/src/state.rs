@@ -147,6 +147,7 @@ impl State {
     /// Queues an add of the current client, which the next commit logs.
     pub(crate) fn record(&mut self, Record { prefix, mut add, .. }: Record<'_>) {
         add.at = Timestamp(self.now);
+        self.client().last_add_at = Some(add.at);
         let common = &mut *add;
         let replay_of = self.replay_of;
         if let Some(seq) = self.client().exclusive_replay {

@@ -26,6 +26,8 @@ pub struct RedisSummary {
     pub newest_add: Option<u64>,
     /// The number of the newest connection. Redis clients use up numbers too.
     pub newest_connection: u64,
+    /// Whether the broker supports `ONCEOVER CALLSITE`, and no injected fault can close a connection before it arrives.
+    pub accepts_late_call_sites: bool,
 }
 
 impl RedisSummary {
@@ -64,6 +66,7 @@ impl Client {
             error: parse::string(&summary["error"]),
             newest_add: summary["newestAdd"].as_u64(),
             newest_connection: summary["newestConnection"].as_u64().unwrap_or(0),
+            accepts_late_call_sites: summary["lateCallSites"] == true,
         }))
     }
 }

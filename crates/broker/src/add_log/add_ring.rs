@@ -10,6 +10,7 @@ use crate::add_log::unsaved::{Saved, Unsaved};
 use crate::add_log::{AddEntry, Category, LoggedAdd};
 use onceover_backend::trace::{JobEvent, JobEventKind};
 use onceover_engine::api::effects::SpareRecords;
+use onceover_engine::model::call_site::CallSite;
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use std::collections::{BTreeSet, VecDeque};
 use std::hint::black_box;
@@ -138,6 +139,23 @@ impl Ring {
         self.jobs.insert(&entry);
         self.ticks.insert(&entry);
         self.entries.push_back(entry);
+    }
+
+    /// Sets the callers of a BullMQ or Bull add. Does nothing if the add is in the other ring.
+    pub(crate) fn set_call_site(&mut self, seq: u64, site: &Arc<CallSite>) {
+        let Some(index) = position(&self.entries, seq) else { return };
+        let previous = index.checked_sub(1).and_then(|index| self.entries[index].scripted().cloned());
+        let entry = &mut self.entries[index];
+        let LoggedAdd::Scripted(add) = &mut entry.add else { return };
+        let add = Arc::make_mut(add);
+        add.call_site = Some(Arc::clone(site));
+        if let Some(previous) = previous {
+            add.share_values_with(&previous);
+        }
+        let weight = u32::try_from(entry.measure()).unwrap_or(u32::MAX);
+        self.bytes = self.bytes + weight as usize - entry.weight as usize;
+        entry.weight = weight;
+        self.unsaved.record_change(entry);
     }
 
     /// Returns the newest add with the same key, or else the newest add.

@@ -1,11 +1,14 @@
 //! Logs what the hook of `onceoverd run` reports: the callers of adds, and the adds that threw in their client.
 
-use crate::add_log::scripted::{CommonFields, ScriptedAdd};
+use crate::add_log::scripted::{CommonFields, LateCallSite, ScriptedAdd};
 use crate::add_log::{AddEntry, AddLog, AddSource, InvalidEntry, LoggedAdd};
 use onceover_backend::{Content, QueueIdentity, QueueSystem};
 use onceover_engine::model::call_site::CallSite;
 use onceover_engine::model::key::DecisionCode;
 use std::sync::Arc;
+
+/// The newest entries that are searched for the add of a late call site. Other clients can log adds in between.
+const LATE_ENTRIES_MAX: usize = 10_000;
 
 impl AddEntry {
     #[inline]
@@ -36,6 +39,34 @@ impl AddLog {
         if let Some(site) = site {
             Arc::make_mut(site).first_callers.clone_from(&first.callers);
         }
+    }
+
+    /// Gives an add the callers that were sent after it, and passes them on to the duplicates that have met its job since.
+    pub(crate) fn record_call_site(&mut self, LateCallSite { peer, added_at, mut site }: LateCallSite) {
+        let is_from_peer = |entry: &&AddEntry| entry.scripted().is_some_and(|add| add.peer == Some(peer));
+        let Some(entry) = self.iter().take(LATE_ENTRIES_MAX).find(is_from_peer) else { return };
+        if entry.call_site().is_some() || entry.scripted().is_none_or(|add| add.at != added_at) {
+            return;
+        }
+        let mut changed = Vec::new();
+        for later in self.after(entry.seq) {
+            if let Some(own) = later.call_site()
+                && self.first_add(later).is_some_and(|first| first.seq == entry.seq)
+            {
+                changed
+                    .push((later.seq, Arc::new(CallSite { first_callers: site.callers.clone(), ..(**own).clone() })));
+            }
+        }
+        if let Some(first) = self.first_add(entry).filter(|first| first.seq < entry.seq).and_then(AddEntry::call_site) {
+            Arc::make_mut(&mut site).first_callers.clone_from(&first.callers);
+        }
+        changed.push((entry.seq, site));
+        for (seq, site) in changed {
+            self.plain.set_call_site(seq, &site);
+            self.keyed.set_call_site(seq, &site);
+        }
+        self.changes += 1;
+        self.evict();
     }
 
     fn first_add(&self, entry: &AddEntry) -> Option<&AddEntry> {

@@ -25,6 +25,7 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub enum ScriptEvent {
     Add(Arc<ScriptedAdd>, AddSource),
+    CallSite(Box<LateCallSite>),
     /// A job has completed or failed permanently in the queue with this local ID.
     Finished(Arc<str>, JobOutcome),
     Job(Box<ScriptedJobEvent>),
@@ -32,6 +33,14 @@ pub enum ScriptEvent {
     Disconnected(ConnId),
     /// One database, or all of them, was emptied. The job IDs in its adds would name other jobs.
     Flushed(Box<Flush>),
+}
+
+/// The callers of a connection's last add, which the hook of `onceoverd run` has sent after it.
+#[derive(Debug)]
+pub struct LateCallSite {
+    pub peer: SocketAddr,
+    pub added_at: Timestamp,
+    pub site: Arc<CallSite>,
 }
 
 /// A change to a BullMQ or Bull job.

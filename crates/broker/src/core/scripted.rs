@@ -22,6 +22,7 @@ impl<S: Storage> Core<S> {
                     add.decision.into_iter().for_each(|code| self.history.count_scripted_add(&add.queue, code));
                     self.change_log(1, move |log| log.record_scripted(now, add, source));
                 }
+                ScriptEvent::CallSite(late) => self.change_log(0, |log| log.record_call_site(*late)),
                 ScriptEvent::Finished(queue, outcome) => self.history.count_scripted_outcome(&queue, outcome),
                 ScriptEvent::Job(event) => self.change_log(0, |log| log.record_scripted_event(*event)),
                 ScriptEvent::Disconnected(conn) => self.change_log(0, move |log| log.record_disconnect(conn, now)),

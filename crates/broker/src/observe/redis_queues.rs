@@ -19,6 +19,8 @@ pub(crate) struct RedisQueues {
     markers: OnceCell<BTreeMap<KeyId, String>>,
     pub(crate) is_port_shared: Cell<bool>,
     pub(crate) extra_port: Cell<Option<u16>>,
+    /// False on an ephemeral broker, where the fault `drop-response` closes a connection right after an add.
+    pub(crate) accepts_late_call_sites: Cell<bool>,
 }
 
 impl RedisQueues {
@@ -117,7 +119,7 @@ pub(crate) fn summary(core: &CoreView<'_>, with_job_ids: bool) -> Value {
     let has_data = !queues.is_empty() || core.storage.has_keyspace().unwrap_or(true);
     json!({
         "queues": queues, "jobIds": job_ids, "hasData": has_data, "shared": is_port_shared.get(), "port": extra_port.get(),
-        "scheduleHashes": schedule_hashes, "error": error,
+        "scheduleHashes": schedule_hashes, "error": error, "lateCallSites": core.redis_queues.accepts_late_call_sites.get(),
         "newestAdd": core.add_log.newest_seq(), "newestConnection": core.connections.newest().map(|client| client.conn.0),
     })
 }

@@ -76,6 +76,11 @@ impl LocalBroker {
         Ok(LocalBroker { port, address, server, temporary })
     }
 
+    /// Returns whether the hook may send a call site after its add. No test sets faults on a temporary broker.
+    pub fn accepts_late_call_sites(&self) -> bool {
+        self.temporary.is_some() || self.server.broker_summary().is_some_and(|summary| summary.accepts_late_call_sites)
+    }
+
     /// Returns the environment variables that lead a program to the broker.
     pub fn variables(&self) -> Vec<(&'static str, String)> {
         let port = self.port;

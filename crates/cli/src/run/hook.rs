@@ -3,6 +3,7 @@
 //! The hook appends its reports to a file, because a socket would either keep a program alive or lose them in `process.exit()`.
 
 use super::Result;
+use super::broker::LocalBroker;
 use onceover_backend::hash_of;
 use onceover_backend::trace::CallSite;
 use onceover_connect::AllQueues;
@@ -70,12 +71,13 @@ impl Hook {
     }
 
     /// Returns the environment variables that load and configure the hook.
-    pub fn variables(&self, port: u16) -> Vec<(&'static str, String)> {
+    pub fn variables(&self, broker: &LocalBroker) -> Vec<(&'static str, String)> {
         let root = std::env::current_dir().unwrap_or_default();
         let settings = json!({
             "run": self.run,
             "pid": std::process::id(),
-            "port": port,
+            "port": broker.port,
+            "sendsLateSites": broker.accepts_late_call_sites(),
             "root": root.to_string_lossy(),
             "reports": self.reports_file.to_string_lossy(),
         });

@@ -43,7 +43,7 @@ async fn observe(options: &RunOptions) -> Result<u8> {
     let broker = LocalBroker::open(options).await?;
     let mut hook =
         Hook::install().map_err(|error| format!("Cannot write the hook: {error}. Set TMPDIR to another folder."))?;
-    let variables = [broker.variables(), hook.variables(broker.port)].concat();
+    let variables = [broker.variables(), hook.variables(&broker)].concat();
     let has_ended = Cell::new(false);
     let command = async {
         let result = child::run(options, &variables).await;
@@ -60,7 +60,10 @@ async fn observe(options: &RunOptions) -> Result<u8> {
     let code = match tokio::join!(command, reports).0 {
         Ok(code) => code,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            terminal::error(PROGRAM, &format!("Cannot run {}: command not found.", options.program));
+            let needs_shell = options.program.contains([' ', '=']);
+            let hint =
+                if needs_shell { " The command runs without a shell. To use one, run sh -c 'COMMAND'." } else { "" };
+            terminal::error(PROGRAM, &format!("Cannot run {}: command not found.{hint}", options.program));
             return Ok(NOT_FOUND);
         }
         Err(error) => {
@@ -69,7 +72,7 @@ async fn observe(options: &RunOptions) -> Result<u8> {
         }
     };
     let result = tokio::select! {
-        result = summary::print(&broker, &hook, &options.check) => result,
+        result = summary::print(&broker, &hook, &options.check, code != 0) => result,
         () = tokio::time::sleep(summary::TIME_LIMIT) => {
             terminal::progress("");
             warn("Timed out before the command's adds were checked.");

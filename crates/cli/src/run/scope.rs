@@ -1,8 +1,11 @@
 //! Tells the adds of one command from the others in a broker's add log, and counts them.
 
 use onceover_backend::status::AddStatus;
+use onceover_backend::trace::CallSite;
 use onceover_backend::{Add, System};
-use std::collections::BTreeMap;
+use onceover_views::text::callers;
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 
 #[derive(Default)]
 pub struct Scope {
@@ -22,6 +25,9 @@ pub struct Scope {
     pub(super) rejected: u64,
     /// The command's other adds.
     pub(super) statuses: BTreeMap<AddStatus, u64>,
+    /// The distinct locations of those with the status `not-run`, and their descriptions.
+    pub(super) not_run_sites: Vec<Arc<CallSite>>,
+    pub(super) not_run_places: HashSet<String>,
 }
 
 impl Scope {
@@ -52,6 +58,12 @@ impl Scope {
                 self.rejected += 1;
             } else {
                 *self.statuses.entry(add.status()).or_default() += 1;
+                if add.status() == AddStatus::NotRun
+                    && let Some(site) = &add.trace.call_site
+                    && callers::sentence(site).is_some_and(|place| self.not_run_places.insert(place))
+                {
+                    self.not_run_sites.push(Arc::clone(site));
+                }
             }
         }
         is_own

@@ -20,8 +20,14 @@ const SCAN_TIME: Duration = Duration::from_secs(40);
 const ADDRESS_FIX: &str = "Take the address from REDIS_URL, REDIS_HOST and REDIS_PORT, or ONCEOVER_PORT.";
 
 /// Returns the exit code for `--check`.
-pub async fn print(broker: &LocalBroker, hook: &Hook, options: &CheckOptions) -> Result<u8, Error> {
-    let guess = if hook.has_other_server { "" } else { " The program may have used its real Redis." };
+pub async fn print(broker: &LocalBroker, hook: &Hook, options: &CheckOptions, has_failed: bool) -> Result<u8, Error> {
+    let guess = if hook.has_other_server {
+        ""
+    } else if has_failed {
+        " The program may have failed first, or used its real Redis."
+    } else {
+        " The program may have used its real Redis."
+    };
     let server = AllQueues::open(&broker.address).await?;
     let before = broker.server.broker_summary().cloned().unwrap_or_default();
     let now = server.broker_summary().cloned().unwrap_or_default();
@@ -37,8 +43,8 @@ pub async fn print(broker: &LocalBroker, hook: &Hook, options: &CheckOptions) ->
     // These only show that a job is still waiting.
     report.rows.retain(|row| !matches!(row.finding.code, Code::StarvedKey | Code::PostponedJob));
     let missing = now.newest_add.unwrap_or(0).saturating_sub(after + scope.seen);
-    let has_missed_all = scope.own_adds() == 0 && (scope.unhooked > 0 || hook.has_other_server);
-    let is_partial = missing > 0 || report.has_note(Weight::Missing) || has_missed_all;
+    let has_missed_all = scope.own_adds() == 0 && scope.unhooked > 0;
+    let is_partial = missing > 0 || report.has_note(Weight::Missing) || has_missed_all || hook.has_other_server;
     let findings = match report.rows.len() {
         0 if is_partial => "No findings, but the check is incomplete".to_owned(),
         0 => "No findings".to_owned(),
@@ -49,6 +55,15 @@ pub async fn print(broker: &LocalBroker, hook: &Hook, options: &CheckOptions) ->
         terminal::note(Text::styled(if row.finding.is_error { Style::Bad } else { Style::Warning }, row.heading()));
         terminal::note_wrapped(format!("  {}", row.finding.problem));
         lines::describe(&row.sites).into_iter().for_each(terminal::note);
+    }
+    // A temporary broker ends now, so nobody can look these adds up.
+    if scope.owns_broker {
+        let mut sites = scope.not_run_sites.clone();
+        sites.retain(|site| report.rows.iter().all(|row| !row.sites.contains(site)));
+        if !sites.is_empty() {
+            terminal::note("Adds that did not run, which may be intended:");
+            lines::describe(&sites).into_iter().for_each(terminal::note);
+        }
     }
     for (_, text) in report.notes.iter().filter(|(weight, _)| *weight == Weight::Missing) {
         super::warn(text);
@@ -94,7 +109,7 @@ fn warn_of_gaps(scope: &Scope, missing: u64) {
         };
         super::warn(&format!("{adds} arrived without a source line.{doubt} Jest and Bun need this line of setup:"));
         terminal::note(format!(
-            "  if (process.env.ONCEOVER_HOOK) require(process.env.ONCEOVER_HOOK)(require, '{library}');"
+            "  if (process.env.ONCEOVER_HOOK && typeof require === 'function') require(process.env.ONCEOVER_HOOK)(require, '{library}');"
         ));
     }
 }

@@ -24,6 +24,9 @@ impl Executor {
 
     /// Handles a request of the current client.
     pub(crate) fn request(&mut self, args: Args) {
+        if !super::is(args[0], "onceover") {
+            self.state().client().last_add_at = None;
+        }
         let admitted = self.state().admit(args);
         self.answer(|executor| {
             let reply = match admitted {

@@ -4,7 +4,7 @@ use super::{Args, Executor, Outcome, is, subcommand_error};
 use crate::recorder::{PageRequest, PendingAdd, Record, finished_job, local_id, scheduled_add};
 use crate::state::{ScriptRun, State};
 use onceover_backend::status::ALREADY_RECOVERED;
-use onceover_broker::add_log::scripted::ScriptEvent;
+use onceover_broker::add_log::scripted::{LateCallSite, ScriptEvent};
 use onceover_engine::model::fault::Fault;
 use onceover_keyspace::{Error, Reply, number};
 use onceover_lua::{NO_SCRIPT, ScriptId};
@@ -17,8 +17,25 @@ fn split_keys(args: Args) -> Result<(Args, Args), Error> {
     args[3..].split_at_checked(count).ok_or(Error::fixed("ERR Number of keys can't be greater than number of args"))
 }
 
+/// Handles `ONCEOVER CALLSITE json`, with which the hook of `onceoverd run` sends the callers of the previous request's add.
+fn late_call_site(state: &mut State, json: &[u8]) -> Reply {
+    let client = state.client();
+    if let Some(added_at) = client.last_add_at.take()
+        && let Some(peer) = client.identity.as_ref().map(|identity| identity.peer)
+        && let Some(site) = onceover_wire::call_site::parse(json)
+    {
+        state.events.push(ScriptEvent::CallSite(Box::new(LateCallSite { peer, added_at, site })));
+    }
+    Reply::OK
+}
+
 /// Handles `ONCEOVER QUEUES` and `ONCEOVER ADDS AFTER|BEFORE number count [queue [job timestamp]]`.
 pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
+    if let [_, name, json] = args
+        && is(name, "callsite")
+    {
+        return Ok(late_call_site(state, json));
+    }
     let database = state.client().db;
     state.client().is_inspector = true;
     if is(args[1], "queues") {

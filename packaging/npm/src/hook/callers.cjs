@@ -1,13 +1,13 @@
 // Finds the lines of the program that are calling, with source maps applied.
 'use strict';
 const { readFileSync } = require('node:fs');
-const { SourceMap } = require('node:module');
+const { SourceMap, findSourceMap } = require('node:module');
 const { isAbsolute, relative, resolve, sep } = require('node:path');
 const { fileURLToPath, pathToFileURL } = require('node:url');
+const { runInNewContext, runInThisContext } = require('node:vm');
 const { attempt, settings } = require('./run.cjs');
 const { isDependency, userFrames } = require('./shared.cjs');
 
-const NativeError = Error;
 const IS_BUN = 'bun' in process.versions;
 const CALLERS_MAX = 5;
 const STACK_FRAMES_MAX = 30;
@@ -15,7 +15,10 @@ const STACKS_BYTES_MAX = 20_000_000;
 const STACK_NODE_BYTES = 200;
 const PATH_LENGTH_MAX = 500;
 
-/** @typedef {Map<unknown, StackNode> & { site?: string }} StackNode */
+/**
+ * @typedef {Map<unknown, StackNode> & { site?: string, frames?: NodeJS.CallSite[] }} StackNode
+ * @typedef {{ stack?: any }} Capture Its stack is text or a `StackNode`, which Node computes when it is first read.
+ */
 
 /**
  * The known stacks, as a tree with a level for each frame's file and position, or one level for a stack's text.
@@ -24,10 +27,15 @@ const PATH_LENGTH_MAX = 500;
 const stacks = new Map();
 let stacksBytes = 0;
 /**
- * In Bun, a capture is fastest into an object that already has a stack. In Node, a new error is faster.
- * @type {{ stack?: any }}
+ * In Bun, a capture is fastest into an object that already has a stack.
+ * @type {Capture}
  */
 const holder = {};
+/**
+ * The `Error` of a private context, whose settings are independent of the program's. Created by the first add.
+ * @type {ErrorConstructor | undefined}
+ */
+let PrivateError;
 /** @type {Map<string, { map: import('node:module').SourceMap, base: URL } | undefined>} */
 const sourceMaps = new Map();
 
@@ -59,29 +67,26 @@ function findStack(_error, frames) {
     // The position is cheaper than the line.
     if (!file?.startsWith('node:')) node = childOf(childOf(node, file), frame.getPosition());
   }
+  if (!node.site) node.frames = frames;
   return node;
 }
 
 /**
- * Uses the program's formatter, in which tools such as tsx and Jest apply their source maps. If its output is not a stack trace, uses the
- * runtime's own.
- * @param {Function} callee
+ * Returns the formatter that Node would use. In a sandbox such as Jest's, it can be that of the main context.
+ * @returns {Function | undefined}
  */
-function readFrames(callee) {
-  const read = () => {
-    const error = new Error();
-    Error.captureStackTrace(error, callee);
-    return userFrames(String(error.stack));
-  };
-  const frames = attempt(read);
-  if (frames?.length) return frames;
-  const formatter = Error.prepareStackTrace;
-  try {
-    setFormatter(undefined);
-    return read();
-  } finally {
-    setFormatter(formatter);
-  }
+function findFormatter() {
+  const formatters = [Error.prepareStackTrace, runInThisContext('Error').prepareStackTrace];
+  return formatters.find((formatter) => typeof formatter === 'function');
+}
+
+/**
+ * Uses the program's formatter, in which tools such as tsx and Jest apply their source maps, unless its output is not a stack trace.
+ * @param {NodeJS.CallSite[]} frames
+ */
+function readFrames(frames) {
+  const formatted = attempt(() => userFrames(String(findFormatter()?.call(Error, new Error(), [...frames]))));
+  return formatted?.length ? formatted : userFrames(frames.map((frame) => `at ${frame}`).join('\n'));
 }
 
 /** @param {number} limit */
@@ -102,11 +107,20 @@ function setFormatter(formatter) {
   }
 }
 
+/**
+ * Returns the map that a loader such as tsx has registered, if Node has no formatter that applies it. That is so before Node 20.12.
+ * @param {string} path
+ */
+function loadedSourceMap(path) {
+  const map = IS_BUN || findFormatter() ? undefined : findSourceMap(path);
+  return map && { map, base: pathToFileURL(path) };
+}
+
 /** @param {string} path */
 function readSourceMap(path) {
   try {
     const link = [...readFileSync(path, 'utf8').matchAll(/^\/\/# sourceMappingURL=(.+)$/gm)].at(-1)?.[1];
-    if (!link) return undefined;
+    if (!link) return loadedSourceMap(path);
     const isInline = link.startsWith('data:');
     const url = new URL(isInline ? '' : link, pathToFileURL(path));
     const payload = JSON.parse(
@@ -145,80 +159,69 @@ function displayPath(path) {
   return shown.replaceAll(sep, '/').slice(-PATH_LENGTH_MAX);
 }
 
-/** @param {Function} callee */
-function describe(callee) {
-  const frames = readFrames(callee).map(toSource);
-  const distinct = new Map(frames.map((frame) => [`${frame.path}:${frame.line}`, frame]));
+/** @param {ReturnType<typeof userFrames>} frames */
+function describe(frames) {
+  const distinct = new Map(frames.map(toSource).map((frame) => [`${frame.path}:${frame.line}`, frame]));
   const own = [...distinct.values()].filter(({ path }) => !isDependency(path)).slice(0, CALLERS_MAX);
   const callers = own.map(({ path, line }) => ({ file: displayPath(path), line }));
   return JSON.stringify({ run: settings.run, callers });
 }
 
-/**
- * @param {StackNode | string} stack Node also returns text if the program prevents changes to its formatter.
- * @param {Function} callee The running function whose stack this is.
- */
-function siteOf(stack, callee) {
-  const node = typeof stack === 'string' ? childOf(stacks, stack) : stack;
+/** @param {Capture} capture */
+function findSite({ stack }) {
   if (stacksBytes > STACKS_BYTES_MAX) {
     stacks.clear();
     stacksBytes = 0;
   }
-  node.site ??= describe(callee);
+  /** @type {StackNode} */
+  const node = typeof stack === 'string' ? childOf(stacks, stack) : stack;
+  if (!node.site) {
+    node.site = describe(node.frames ? readFrames(node.frames) : userFrames(stack));
+    node.frames = undefined;
+  }
   return node.site;
 }
 
-/** Sets up `Error` for a capture, and returns the program's settings. */
-function beginCapture() {
-  const program = { limit: Error.stackTraceLimit, formatter: Error.prepareStackTrace };
-  setStackLimit(STACK_FRAMES_MAX);
-  // Bun formats every stack, so there the text is the cheapest key.
-  setFormatter(IS_BUN ? undefined : findStack);
-  return program;
-}
-
 /**
- * Restores the program's formatter, and describes the captured stack.
- * @param {ReturnType<typeof beginCapture>} program
- * @param {Function} callee
- * @param {typeof holder} captured
+ * Describes the callers, as the JSON that the broker reads. In Node, this takes about as long as the capture.
+ * @param {Capture} capture
  */
-function endCapture({ limit, formatter }, callee, captured) {
-  try {
-    let stack;
-    try {
-      stack = captured.stack;
-    } finally {
-      setFormatter(formatter);
-    }
-    return siteOf(stack, callee);
-  } catch {
-    return JSON.stringify({ run: settings.run });
-  } finally {
-    // Makes room for the frames of the method and of its handler.
-    setStackLimit(limit > 0 ? limit + 2 : limit);
-  }
+function siteOf(capture) {
+  return attempt(findSite, capture) ?? JSON.stringify({ run: settings.run });
+}
+
+function createPrivateError() {
+  PrivateError = /** @type {ErrorConstructor} */ (runInNewContext('Error'));
+  return Object.assign(PrivateError, { stackTraceLimit: STACK_FRAMES_MAX, prepareStackTrace: findStack });
 }
 
 /**
- * Makes a method that describes its callers, as the JSON that the broker reads. It captures the stack itself and does little else,
- * because a capture takes longer with each frame and with each variable in a frame.
- * @param {(target: any, args: any[], site: string) => unknown} handle
+ * Makes a method that captures its stack. It does little else, because a capture takes longer with each frame and with each variable
+ * in a frame.
+ * @param {(target: any, args: any[], capture: Capture) => unknown} handle
  * @returns {(this: any, ...args: any[]) => unknown}
  */
-function withCallSite(handle) {
+function withCapture(handle) {
+  if (!IS_BUN) {
+    return function (...args) {
+      return handle(this, args, new (PrivateError ?? createPrivateError())());
+    };
+  }
+  // Bun formats every stack, so there the text is the cheapest key.
   return function method(...args) {
-    const program = beginCapture();
+    const { stackTraceLimit, prepareStackTrace } = Error;
+    let stack;
     try {
-      const captured = IS_BUN ? holder : new NativeError();
-      if (IS_BUN) NativeError.captureStackTrace(holder, method);
-      return handle(this, args, endCapture(program, method, captured));
+      setStackLimit(STACK_FRAMES_MAX);
+      setFormatter(undefined);
+      Error.captureStackTrace(holder, method);
+      stack = holder.stack;
     } finally {
-      // The formatter is still ours if the stack overflowed during the capture.
-      setFormatter(program.formatter);
-      setStackLimit(program.limit);
+      setFormatter(prepareStackTrace);
+      setStackLimit(stackTraceLimit);
     }
+    return handle(this, args, { stack });
   };
 }
 
-module.exports = { IS_BUN, setStackLimit, withCallSite };
+module.exports = { IS_BUN, setStackLimit, siteOf, withCapture };

@@ -1,7 +1,7 @@
 // Follows each call of an add method, and reports the calls that fail before anything is sent.
 'use strict';
 const { AsyncLocalStorage } = require('node:async_hooks');
-const { IS_BUN, setStackLimit, withCallSite } = require('./callers.cjs');
+const { IS_BUN, setStackLimit, siteOf, withCapture } = require('./callers.cjs');
 const { attempt, isRunning, report, reportOnce, settings } = require('./run.cjs');
 const { deduplicationKey } = require('./shared.cjs');
 
@@ -10,7 +10,7 @@ const { deduplicationKey } = require('./shared.cjs');
  * @typedef {{ name?: string, queueName?: string, prefix?: string, opts?: any, children?: Job[] }} Job
  *
  * @typedef {object} Call
- * @property {string} site
+ * @property {import('./callers.cjs').Capture} capture
  * @property {Library} library
  * @property {any} producer
  * @property {any[]} args
@@ -100,7 +100,7 @@ function reportThrown(call, jobs, error) {
   const message = toText(error?.message ?? error)?.replace(/\s+/g, ' ') ?? '';
   // The broker logs its own rejections, and an add whose response was lost may have succeeded.
   if ((call.isSent && !NOT_SENT.test(message)) || !isForBroker(call)) return;
-  const site = { ...JSON.parse(call.site), error: message };
+  const site = { ...JSON.parse(siteOf(call.capture)), error: message };
   for (let index = 0; index < Math.min(jobs.length, THROWN_JOBS_MAX); index++) {
     const job = jobs[index] ?? {};
     const options = job.opts ?? {};
@@ -199,17 +199,18 @@ function observeAdds(library, prototype, name, { jobsOf, isImmediate, soleWait }
     return wait instanceof Promise ? wait : undefined;
   };
   replaceMethod(prototype, name, (original) => {
-    return withCallSite((producer, args, site) => {
+    return withCapture((producer, args, capture) => {
       const wait = findWait(producer, args);
       const isInStorage = !wait && !isImmediate;
-      const call = { site, library, producer, args, jobsOf, isSent: false, isBuffered: false, isInStorage };
+      const call = { capture, library, producer, args, jobsOf, isSent: false, isBuffered: false, isInStorage };
       library.prepare?.(producer);
       if (isInStorage) callsInStorage++;
       if (callsInStorage === 0 && !IS_BUN) storage.disable();
       const outerCall = resumedCall;
+      const limit = Error.stackTraceLimit;
       try {
-        // Makes room for the frame of `storage.run`.
-        if (isInStorage && Error.stackTraceLimit > 0) setStackLimit(Error.stackTraceLimit + 1);
+        // Makes room for the frames of the method, of this function and of `storage.run`.
+        if (limit > 0) setStackLimit(limit + (isInStorage ? 3 : 2));
         if (wait) resumeAfter(wait, call);
         resumedCall = isImmediate ? call : undefined;
         const result = isInStorage
@@ -221,6 +222,7 @@ function observeAdds(library, prototype, name, { jobsOf, isImmediate, soleWait }
       } catch (error) {
         return fail(call, error);
       } finally {
+        setStackLimit(limit);
         resumedCall = outerCall;
         // Bull makes a new promise for each wait.
         if (wait) (findWait(producer, args) ?? wait).then(suspend, suspend);

@@ -1,6 +1,8 @@
 // Everything that the hook assumes about the internals of BullMQ, Bull and bunqueue's client.
 'use strict';
+const { siteOf } = require('./callers.cjs');
 const { currentCall, isForBroker, observeAdds, observeError, replaceMethod } = require('./calls.cjs');
+const { settings } = require('./run.cjs');
 const { ADD_METHODS } = require('./shared.cjs');
 
 /** @import { Address, Call, Job, Library } from './calls.cjs' */
@@ -68,7 +70,19 @@ function redisLibrary(clientOf, prefixOf) {
 }
 
 /**
- * Makes a method that calls the real client, and appends the call site if it runs an add script.
+ * Returns whether an ioredis connection would only wait after sending an add. The hook then reads the stack during that wait.
+ * @param {any} client
+ */
+function hasIdleTime(client) {
+  // The one command can be the previous add's call site.
+  return settings.sendsLateSites && client.commandQueue?.length <= 1 && !optionsOf(client).enableAutoPipelining;
+}
+
+/** The add has its own result, and the program must not notice a call site that is lost. */
+function ignoreError() {}
+
+/**
+ * Makes a method that calls the real client. With an add script, it sends the call site as the last argument or as the next command.
  * @param {string | symbol} name
  * @returns {(this: { realClient: any, addCall: Call }, ...args: any[]) => unknown}
  */
@@ -76,10 +90,19 @@ function forward(name) {
   return function (...args) {
     const scriptArgs = args[args.length - 1];
     const isAdd = String(name === 'runCommand' ? args[0] : name).startsWith('add') && Array.isArray(scriptArgs);
+    const { realClient: client, addCall: call } = this;
+    if (!isAdd) return client[name](...args);
+    const isLate = hasIdleTime(client);
     // The library builds this array for one command.
-    if (isAdd) scriptArgs.push(ARGUMENT_PREFIX + this.addCall.site);
-    const result = this.realClient[name](...args);
-    if (isAdd) markSent(this.realClient, this.addCall);
+    if (!isLate) scriptArgs.push(ARGUMENT_PREFIX + siteOf(call.capture));
+    const result = client[name](...args);
+    markSent(client, call);
+    if (isLate) {
+      const site = siteOf(call.capture);
+      client.call('onceover', 'callsite', site).catch(ignoreError);
+      // ioredis reads the array again if the server has lost the script.
+      scriptArgs.push(ARGUMENT_PREFIX + site);
+    }
     return result;
   };
 }
@@ -127,7 +150,7 @@ function markSent(client, call) {
 }
 
 /**
- * Sends the call site as one more argument, which the add scripts ignore.
+ * Sends the call site with each add for the broker. The add scripts ignore an extra argument.
  * @param {object} target
  * @param {string} name A method that runs an add script on the client that is its first argument.
  */
@@ -257,7 +280,7 @@ function tagJob(job, index) {
   const call = batch ? batch[index] : currentCall();
   if (call && isForBroker(call)) {
     call.isSent = true;
-    job.callSite = call.site;
+    job.callSite = siteOf(call.capture);
   }
   return job;
 }
