@@ -23,34 +23,31 @@ def time_round(process, adds):
     return [float(number) for number in process.stdout.readline().split()]
 
 
-def measure(broker, library, is_floor):
+def measure(broker, library):
     """Returns the times of each round, without and with the hook."""
     packages = os.pathsep.join(str(TESTS / suite / "npm/node_modules") for suite in ("attach", "sdk"))
     env = {**os.environ, "LIBRARY": library, "PORT": str(broker.port), "NODE_PATH": packages}
     options = {"env": env, "stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL, "text": True}
     command = [RUNTIMES[library], TESTS / "budget/hook.cjs"]
     launcher = [program(), "run", "--port", str(broker.port), "--"]
-    other = [RUNTIMES[library], TESTS / "budget/hook_floor.cjs"] if is_floor else launcher + command
-    with subprocess.Popen(command, **options) as plain, subprocess.Popen(other, **options) as hooked:
+    with subprocess.Popen(command, **options) as plain, subprocess.Popen(launcher + command, **options) as hooked:
         rounds = [(time_round(plain, adds), time_round(hooked, adds)) for adds in [WARMUP_ADDS] + [ADDS] * ROUNDS]
-    assert is_floor or broker.rpc({"type": "adds", "limit": 1, "filter": "caller:hook.cjs"})["rows"], "the hook recorded no lines"
+    assert broker.rpc({"type": "adds", "limit": 1, "filter": "caller:hook.cjs"})["rows"], "the hook recorded no lines"
     return rounds[1:]
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("libraries", nargs="*", help=f"any of {', '.join(RUNTIMES)}; all by default")
-    parser.add_argument("--floor", action="store_true", help="measure one bare stack capture per add instead of the hook")
     args = parser.parse_args()
-    subject = "a bare stack capture" if args.floor else "the hook"
     is_too_slow = False
     for library in args.libraries or RUNTIMES:
         with Broker() as broker:
-            rounds = measure(broker, library, args.floor)
+            rounds = measure(broker, library)
         for index, name in enumerate(["wall time", "client CPU"]):
             base = median(plain[index] for plain, _ in rounds)
             ratio = median(hooked[index] / plain[index] for plain, hooked in rounds)
-            print(f"{library:9} {name:10} {base:6.1f}µs per add, {ratio - 1:+.1%} with {subject}", flush=True)
+            print(f"{library:9} {name:10} {base:6.1f}µs per add, {ratio - 1:+.1%} with the hook", flush=True)
             is_too_slow |= name == "wall time" and ratio > RATIO_MAX
     return int(is_too_slow)
 

@@ -346,7 +346,9 @@ def test_caller_text_is_bounded_and_escaped_and_a_replay_has_none(broker):
     with broker.connect() as wire:
         for site in (long, "not JSON", '{"callers": [{"file": "a", "line": -1}]}', "x" * 100_000):
             assert wire.call("PUSH", queue="mail", name="a", data={}, callSite=site)["ok"]
+        assert wire.call("PUSH", queue="mail", name="a", data={}, callSite=[long[:99], long[99:]])["ok"]
     broker.replay(1)
-    assert [[len(caller["file"]) for caller in add.get("callers", [])] for add in rows(broker, "adds")] == [[301] * 5, [], [], [], []]
+    lengths = [[len(caller["file"]) for caller in add.get("callers", [])] for add in rows(broker, "adds")]
+    assert lengths == [[301] * 5, [], [], [], [301] * 5, []]
     text = execute(program(), "adds", "--port", broker.port).stdout
     assert "[2J" in text and "\x1b" not in text

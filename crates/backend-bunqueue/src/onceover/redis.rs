@@ -28,6 +28,8 @@ pub struct RedisSummary {
     pub newest_connection: u64,
     /// Whether the broker supports `ONCEOVER CALLSITE`, and no injected fault can close a connection before it arrives.
     pub accepts_late_call_sites: bool,
+    /// Whether an add's `callSite` can be a list of strings.
+    pub accepts_split_call_sites: bool,
 }
 
 impl RedisSummary {
@@ -67,6 +69,7 @@ impl Client {
             newest_add: summary["newestAdd"].as_u64(),
             newest_connection: summary["newestConnection"].as_u64().unwrap_or(0),
             accepts_late_call_sites: summary["lateCallSites"] == true,
+            accepts_split_call_sites: summary["splitCallSites"] == true,
         }))
     }
 }

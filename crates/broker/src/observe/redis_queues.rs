@@ -119,7 +119,8 @@ pub(crate) fn summary(core: &CoreView<'_>, with_job_ids: bool) -> Value {
     let has_data = !queues.is_empty() || core.storage.has_keyspace().unwrap_or(true);
     json!({
         "queues": queues, "jobIds": job_ids, "hasData": has_data, "shared": is_port_shared.get(), "port": extra_port.get(),
-        "scheduleHashes": schedule_hashes, "error": error, "lateCallSites": core.redis_queues.accepts_late_call_sites.get(),
+        "scheduleHashes": schedule_hashes, "error": error,
+        "lateCallSites": core.redis_queues.accepts_late_call_sites.get(), "splitCallSites": true,
         "newestAdd": core.add_log.newest_seq(), "newestConnection": core.connections.newest().map(|client| client.conn.0),
     })
 }

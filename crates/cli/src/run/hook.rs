@@ -78,6 +78,7 @@ impl Hook {
             "pid": std::process::id(),
             "port": broker.port,
             "sendsLateSites": broker.accepts_late_call_sites(),
+            "splitsSites": broker.server.broker_summary().is_some_and(|summary| summary.accepts_split_call_sites),
             "root": root.to_string_lossy(),
             "reports": self.reports_file.to_string_lossy(),
         });

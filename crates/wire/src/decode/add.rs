@@ -18,6 +18,7 @@ use onceover_engine::api::command::Command;
 use onceover_engine::model::add_notes::{AddNotes, LongInteger};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job_spec::{Add, Backoff, DedupRequest, Group, JobSpec, Payload, RareOptions, series_key};
+use std::borrow::Cow;
 use std::sync::Arc;
 
 const NIL: &[u8] = &[0xc0];
@@ -109,7 +110,7 @@ pub fn with_add(error: DecodeError, request: &Fields<'_>, job: &Fields<'_>, id_f
         name: readable(job, "name"),
         key: readable(job, "uniqueKey").or_else(nested_key),
         custom_id: readable(job, id_field),
-        call_site: readable(job, "callSite").and_then(|json| call_site::parse(json.as_bytes())),
+        call_site: call_site_json(job).ok().flatten().and_then(|json| call_site::parse(json.as_bytes())),
     };
     DecodeError { add: Some(Box::new(add)), ..error }
 }
@@ -171,13 +172,23 @@ pub fn add(
         Some(data) if !long.is_empty() => Some(Arc::new(long_integer::notes(data, long))),
         _ => None,
     };
-    if let Some(json) = fields.text("callSite")? {
-        record_call_site(json, &mut notes)?;
+    if let Some(json) = call_site_json(fields)? {
+        record_call_site(&json, &mut notes)?;
     }
     if !known.has_no_unknown(fields, nested) {
         known.record(fields, &mut notes, ctx);
     }
     Ok(Add { spec, custom_id, dedup_key, data, notes })
+}
+
+/// Reads the JSON in `callSite`. The hook splits it into short strings, which bunqueue's client encodes faster.
+#[inline]
+fn call_site_json<'a>(fields: &Fields<'a>) -> Result<Option<Cow<'a, str>>> {
+    match fields.non_nil("callSite") {
+        None => Ok(None),
+        Some(Value::Array(_)) => Ok(Some(fields.texts("callSite")?.concat().into())),
+        Some(_) => Ok(fields.text("callSite")?.map(Cow::Borrowed)),
+    }
 }
 
 /// Fails if the request only reports an add that has thrown in its client.

@@ -37,7 +37,7 @@ fn job() -> Vec<Field> {
         flags.map(flag).to_vec(),
         vec![id("parentId"), field("dependsOn", Kind::Id.list()), field("childrenIds", Kind::Id.list())],
         policies.map(flag).to_vec(),
-        vec![field("tags", Kind::Text.list()), text("groupId"), text("callSite")],
+        vec![field("tags", Kind::Text.list()), text("groupId"), field("callSite", Kind::Text.or(Kind::Text.list()))],
         rare_numbers.map(number).to_vec(),
     ]
     .concat()

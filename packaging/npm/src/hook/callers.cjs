@@ -14,9 +14,11 @@ const STACK_FRAMES_MAX = 30;
 const STACKS_BYTES_MAX = 20_000_000;
 const STACK_NODE_BYTES = 200;
 const PATH_LENGTH_MAX = 500;
+/** msgpackr encodes a string of 64 or more characters with a native call, which is slow in Bun. */
+const SITE_PART = /.{1,60}/gsu;
 
 /**
- * @typedef {Map<unknown, StackNode> & { site?: string, frames?: NodeJS.CallSite[] }} StackNode
+ * @typedef {Map<unknown, StackNode> & { site?: string, parts?: string[], frames?: NodeJS.CallSite[] }} StackNode
  * @typedef {{ stack?: any }} Capture Its stack is text or a `StackNode`, which Node computes when it is first read.
  */
 
@@ -168,7 +170,7 @@ function describe(frames) {
 }
 
 /** @param {Capture} capture */
-function findSite({ stack }) {
+function describedNode({ stack }) {
   if (stacksBytes > STACKS_BYTES_MAX) {
     stacks.clear();
     stacksBytes = 0;
@@ -177,9 +179,10 @@ function findSite({ stack }) {
   const node = typeof stack === 'string' ? childOf(stacks, stack) : stack;
   if (!node.site) {
     node.site = describe(node.frames ? readFrames(node.frames) : userFrames(stack));
+    node.parts = node.site.match(SITE_PART) ?? [];
     node.frames = undefined;
   }
-  return node.site;
+  return node;
 }
 
 /**
@@ -187,7 +190,15 @@ function findSite({ stack }) {
  * @param {Capture} capture
  */
 function siteOf(capture) {
-  return attempt(findSite, capture) ?? JSON.stringify({ run: settings.run });
+  return attempt(describedNode, capture)?.site ?? JSON.stringify({ run: settings.run });
+}
+
+/**
+ * Returns the same JSON as a list of short strings, which the broker joins.
+ * @param {Capture} capture
+ */
+function sitePartsOf(capture) {
+  return attempt(describedNode, capture)?.parts ?? [siteOf(capture)];
 }
 
 function createPrivateError() {
@@ -224,4 +235,4 @@ function withCapture(handle) {
   };
 }
 
-module.exports = { IS_BUN, setStackLimit, siteOf, withCapture };
+module.exports = { IS_BUN, setStackLimit, siteOf, sitePartsOf, withCapture };

@@ -1,6 +1,6 @@
 // Everything that the hook assumes about the internals of BullMQ, Bull and bunqueue's client.
 'use strict';
-const { siteOf } = require('./callers.cjs');
+const { siteOf, sitePartsOf } = require('./callers.cjs');
 const { currentCall, isForBroker, observeAdds, observeError, replaceMethod } = require('./calls.cjs');
 const { settings } = require('./run.cjs');
 const { ADD_METHODS } = require('./shared.cjs');
@@ -280,7 +280,7 @@ function tagJob(job, index) {
   const call = batch ? batch[index] : currentCall();
   if (call && isForBroker(call)) {
     call.isSent = true;
-    job.callSite = siteOf(call.capture);
+    job.callSite = settings.splitsSites ? sitePartsOf(call.capture) : siteOf(call.capture);
   }
   return job;
 }

@@ -7,7 +7,10 @@ const CHECK_INTERVAL_MS = 100;
 /** Taken before the program can install fake timers. Node's monotonic clocks are slower to read. */
 const readClock = Date.now;
 
-/** @type {{ run: string, pid: number, port: number, root: string, reports: string, sendsLateSites: boolean }} */
+/**
+ * @type {{ run: string, pid: number, port: number, root: string, reports: string, sendsLateSites: boolean,
+ *   splitsSites: boolean }}
+ */
 const settings = attempt(() => JSON.parse(String(process.env.ONCEOVER_RUN))) ?? {};
 /** @type {Set<string>} */
 const reported = new Set();
