@@ -21,7 +21,8 @@ const REPLAYED: &str = "replayed";
 const SAMPLE_BYTES_MAX: usize = 1_000;
 const RESTORED: &str = "Payloads, options, order and due times are kept. Generated IDs, attempts, errors, progress and logs are not \
     restored, and the jobs join the queue as new adds.";
-const KEY_WAS_FREE: &str = "The removal freed the job's key or ID, so a later add may already have done the work.";
+const KEY_WAS_FREE: &str =
+    "The job's key or ID may have been free since the removal, so a later add may already have done the work.";
 const CHECK_QUEUE: &str =
     "If it is not in the queue and has not run, bring back only that job (`--removed ID --again`).";
 const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free, or remove the other job first.";
