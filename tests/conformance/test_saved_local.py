@@ -6,6 +6,7 @@ import sqlite3
 import pytest
 
 from conformance.drivers import HOUR
+from conformance.test_saved_jobs import run
 from kit.assertions import contains, until
 from kit.rest import Client
 
@@ -99,3 +100,13 @@ def test_drained_neighbors_keep_their_own_options(broker, wire):
     change = broker.rpc({"type": "drainQueue", "queue": "q"})["savedChange"]
     broker.rpc({"type": "bringBack", "id": change, "plan": broker.rpc({"type": "bringBackPreview", "id": change})["plan"]})
     assert (len(before), read()) == (8, before)
+
+
+@pytest.mark.usefixtures("own_activity_log")
+def test_the_list_offers_the_latest_removal_whatever_the_order_of_the_adds(broker):
+    with broker.connect() as wire:
+        jobs = [push(wire, value) for value in ("older", "newer")]
+    for job in reversed(jobs):
+        receipt = run("remove", "--port", broker.port, "--queue", "q", job, "--yes").stderr
+    change = receipt.partition("--change ")[2].split()[0]
+    contains(run("jobs", "--port", broker.port, "--removed").stderr, f"--change {change}")

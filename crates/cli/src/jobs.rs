@@ -93,6 +93,7 @@ pub async fn list(
     let (mut rows, mut found, mut too_large) = (Vec::new(), 0, None);
     let mut has_gone = false;
     let mut undo = None;
+    let mut undo_removed_at = None;
     while found <= limit
         && let Some(page) = pages.next().await?
     {
@@ -101,11 +102,13 @@ pub async fn list(
         found += page.rows.len();
         for mut job in page.rows.into_iter().take(remaining) {
             has_gone |= job.state == JobState::Gone && !removed;
-            if undo.is_none()
+            // A broker's add log lists jobs in the order of their adds.
+            if (undo.is_none() || job.removed_at > undo_removed_at)
                 && let Some(saved) =
                     job.links.saved.as_ref().filter(|saved| saved.brought_back_as.is_none() && !saved.is_tied)
             {
                 let queue = job.queue.to_string();
+                undo_removed_at = job.removed_at;
                 undo =
                     shell::flags_only("replay", &address.arguments(), &[("queue", &queue), ("change", &saved.change)]);
             }
@@ -129,7 +132,7 @@ pub async fn list(
     }
     if let (Some(command), false) = (undo, json) {
         note(format!(
-            "To bring back the jobs of the last removal that can be undone:\n  {command}\nFor one job, pass --removed ID instead of --change."
+            "To bring back the jobs of the latest listed removal that can be undone:\n  {command}\nFor one job, pass --removed ID instead of --change."
         ));
     }
     if has_gone {
