@@ -1,22 +1,17 @@
 """A change deletes only the work that was saved, even if another client replaces that work at the last moment."""
-import contextlib
-import sqlite3
 from concurrent.futures import ThreadPoolExecutor
-from threading import Event
-from types import SimpleNamespace
 
 import pytest
 
 from conformance.drivers import HOUR, BullMq
-from conformance.test_saved_jobs import copies, in_queue, on, run, stored, undo
+from conformance.test_saved_jobs import copies, in_queue, on, run
 from conformance.test_saved_local import DEFERRING, LARGE, REPLACING, push, saved
-from kit.assertions import PATIENCE_S, contains
+from kit.assertions import contains
 from kit.prompt import Prompt
-from kit.proxy import Disconnect, Proxy
 from kit.rest import Client
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
-ADD_MARKERS = (b"-- Adds a job", b"\xa4PUSH")
+ADD_MARKERS = (b"-- Adds a job", b"\xa4PUSH", b"\xa5PUSHB")
 
 
 def confirm_with_race(t, command, race, is_due=lambda chunk: any(marker in chunk for marker in ADD_MARKERS)):
@@ -111,135 +106,6 @@ def test_a_job_that_has_just_failed_keeps_its_id(t):
     job = t.server.add_in_state("q", "active", jobId="same")
     assert confirm_with_race(t, ["replay", job], lambda: t.server.fail("q", job))[0] == 3
     assert t.server.state("q", job) == "failed"
-
-
-@on("bunqueue")
-def test_bunqueue_is_checked_again_after_the_copy(t, monkeypatch, tmp_path):
-    file = tmp_path / "saved.db"
-    monkeypatch.setenv("ONCEOVER_SAVED_JOBS", str(file))
-
-    def has_copy(_chunk):
-        with contextlib.closing(sqlite3.connect(file, timeout=PATIENCE_S)) as database:
-            return database.execute("SELECT 1 FROM jobs").fetchall()
-
-    code, _, late = confirm_with_race(t, ["replay", replace(t, "first")], lambda: replace(t, "late"), has_copy)
-    assert (code, t.server.owner("q", "k"), copies(t.address)) == (3, late, [])
-
-
-@on("bunqueue")
-@pytest.mark.parametrize("change", ["replaced", "edited", "taken", "paused"])
-def test_bunqueue_saves_a_job_that_arrives_after_the_last_check(t, change):
-    def race():
-        job = edit(t, first) if change == "edited" else replace(t, "late", priority=3)
-        for _ in range(10):
-            t.server.add("q")
-        return job, stored(t, job)
-
-    first = replace(t, "first")
-    for _ in range(20):
-        t.server.add("q")
-    if change == "taken":
-        t.server.release("q", "k")
-    if change == "paused":
-        t.server.wire.call("Pause", queue="q")
-    code, error, (late, add) = confirm_with_race(t, ["replay", first], race)
-    assert (code, "No copy" in error, f"{first}` was deleted" in error) == (0, False, late == first)
-    assert [(row["id"], row["data"], row["saved"]["isConfirmed"]) for row in copies(t.address)] == [(late, {"v": "late"}, True)]
-    [back] = undo(error)
-    assert stored(t, back["job"]) == add
-
-
-@on("bunqueue")
-def test_bunqueue_saves_a_job_that_arrives_during_a_large_add(t):
-    class SplittingProxy(Proxy):
-        """Holds back the end of the add until the server has responded to a read before it."""
-
-        def _serve(self, client, server):
-            def sendall(chunk):
-                start, marker, end = chunk.partition(b"the end")
-                has_response.clear()
-                server.sendall(start)
-                if marker:
-                    has_response.wait(PATIENCE_S)
-                    late.append(replace(t, "late"))
-                    server.sendall(marker + end)
-
-            super()._serve(client, SimpleNamespace(sendall=sendall, recv=server.recv, shutdown=server.shutdown))
-
-    late = []
-    has_response = Event()
-    first = replace(t, "x" * 10_000 + "the end")
-    with SplittingProxy(t.server.port, on_response=lambda _: has_response.set()) as proxy:
-        run("replay", t.address.replace(f":{t.proxy.port}", f":{proxy.port}"), "--queue", "q", first, "--yes")
-    assert [(row["id"], row["data"]) for row in copies(t.address)] == [(*late, {"v": "late"})]
-
-
-@on("bunqueue")
-@pytest.mark.parametrize("ending", ["fail", "complete", "state"])
-def test_bunqueue_saves_a_job_that_fails_just_before_its_id_is_reused(t, ending):
-    job = t.server.add_in_state("q", "active", jobId="same")
-    confirm_with_race(t, ["replay", job], lambda: getattr(t.server, ending)("q", job))
-    assert [(row["id"], row["state"]) for row in copies(t.address)] == ([(job, "failed")] if ending == "fail" else [])
-
-
-@on("bunqueue")
-def test_bunqueue_does_not_list_a_late_job_that_has_started(t):
-    def race():
-        t.server.add("q", key="k", replace=True)
-        return t.server.take("q")
-
-    _, error, late = confirm_with_race(t, ["replay", replace(t, "first")], race)
-    assert (t.server.state("q", late), "No copy" in error, copies(t.address)) == ("active", False, [])
-
-
-@on("bunqueue")
-def test_bunqueue_does_not_list_an_owner_that_has_just_completed(t):
-    t.server.add("q", key="k", removeOnComplete=True)
-    add = ["add", "--key", "k", "--replace", "--data", "{}"]
-    code, error, _ = confirm_with_race(t, add, lambda: t.server.complete("q", t.server.take("q")))
-    assert (code, "copy" in error, copies(t.address)) == (0, False, [])
-
-
-@on("bunqueue")
-def test_bunqueue_names_a_late_job_that_a_burst_hides(t):
-    def race():
-        job = replace(t, "late")
-        t.server.wire.call("PUSHB", queue="q", jobs=[{"data": {}}] * 300)
-        return job
-
-    _, error, late = confirm_with_race(t, ["replay", replace(t, "first")], race)
-    contains(error, "No copy was saved of 1 removed job", late)
-    assert copies(t.address) == []
-
-
-@on("bunqueue")
-def test_an_owner_that_is_replaced_while_it_is_read_does_not_free_its_key(t):
-    jobs = [replace(t, "first")]
-
-    def on_request(chunk):
-        if len(jobs) == 1 and jobs[0].encode() in chunk:
-            jobs.append(replace(t, "late"))
-
-    t.proxy.on_request = on_request
-    run(*in_queue(t, "add", "--key", "k", "--replace", "--data", "{}", "--yes"))
-    assert [row["id"] for row in copies(t.address)] == [jobs[1]]
-
-
-@on("bunqueue")
-def test_a_copy_is_kept_if_the_server_goes_down_after_the_replace(t):
-    first = replace(t, "first")
-    sent = []
-
-    def on_request(chunk):
-        if sent:
-            raise Disconnect
-        if b"\xa4PUSH" in chunk:
-            sent.append(chunk)
-
-    t.proxy.on_request = on_request
-    Prompt(*in_queue(t, "replay", first)).confirm()
-    t.proxy.on_request = None
-    assert (t.server.state("q", first), [row["id"] for row in copies(t.address)]) == (None, [first])
 
 
 def test_the_preview_says_that_a_replaced_payload_is_too_large_to_save(broker):

@@ -48,7 +48,7 @@ impl AddReport {
         let mut message = add_result_sentence(&result);
         message.extend(deleted);
         message.extend(result.replaced.as_deref().map(describe_owner));
-        message.extend(result.note.map(|note| format!(" {note}")));
+        message.extend(result.notes.iter().map(|note| format!(" {}", visible_sentence(note))));
         AddReport {
             message,
             is_created: matches!(result.decision, Decision::Created | Decision::Replaced),

@@ -318,6 +318,10 @@ impl Writer for BrokerBackend {
         Ok(PreparedAdd { request, key, record: None })
     }
 
+    async fn keeps_former_owner(&self) -> Result<bool, Error> {
+        Ok(self.client.kind() == ServerKind::Bunqueue && !bunqueue::postgres::is_in_use(&self.client).await?)
+    }
+
     async fn work_versions(&self, jobs: &[Job]) -> Result<Option<Vec<String>>, Error> {
         match self.client.kind() {
             ServerKind::Onceover => onceover::logged_add::work_versions(&self.client, jobs).await,

@@ -1,6 +1,7 @@
 //! Releases keys, and changes jobs and queues. The protocol has no conditional commands, so each change is checked against a recent read.
 
-use crate::{Client, parse};
+use crate::bunqueue::last_read;
+use crate::{Client, ServerKind, parse};
 use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal, RowLinks, sleep};
 use serde_json::json;
 use std::time::Duration;
@@ -49,7 +50,7 @@ impl Client {
                     sleep(Duration::from_millis(1)).await;
                 }
                 previous = Some(job);
-                outcomes.push(self.change_job(job, change).await?);
+                outcomes.push(self.change_job(job, change, jobs.len() == 1).await?);
             }
             Ok(())
         };
@@ -57,15 +58,15 @@ impl Client {
         Outcome::complete(outcomes, jobs.len(), result)
     }
 
-    async fn change_job(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
+    async fn change_job(&self, job: &Job, change: JobChange, is_single: bool) -> Result<Outcome, Error> {
         let record = self.record(&job.id).await?.unwrap_or_default();
         // bunqueue's lists and `GetJob` do not report the same options.
         let links = |job: &Job| RowLinks { options: None, ..job.links.clone() };
         let is_same =
             |now: &Job| (&now.version, now.started_at, links(now)) == (&job.version, job.started_at, links(job));
-        if !parse::job(&record).is_some_and(|now| is_same(&now) && now.may_have_data_of(job)) {
+        let Some(checked) = parse::job(&record).filter(|now| is_same(now) && now.may_have_data_of(job)) else {
             return Ok(Outcome::Stale);
-        }
+        };
         if change == JobChange::Remove && self.has_waiting_parent(&record).await? {
             return Ok(Refusal::Awaited.into());
         }
@@ -84,7 +85,14 @@ impl Client {
             }
             (JobChange::Remove, _) => json!({ "cmd": "Cancel", "id": job.id }),
         };
-        Ok(match self.connection.execute_now(command).await? {
+        // Each request counts toward the server's rate limit, so a bulk removal reads again only the jobs whose ID can be reused.
+        let reads_again = is_single || record["customId"].is_string();
+        let response = if change == JobChange::Remove && self.kind == ServerKind::Bunqueue && reads_again {
+            last_read::remove(self, &checked, &command).await?
+        } else {
+            self.connection.execute_now(command).await?
+        };
+        Ok(match response {
             Ok(response) if response["count"] == 0 => self.explain_skipped_retry(job).await,
             Ok(response) if response["data"]["removed"] == false => Outcome::Stale,
             Ok(_) => Outcome::Applied,

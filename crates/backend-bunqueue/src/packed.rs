@@ -68,18 +68,11 @@ impl Connection {
     }
 }
 
-/// Returns the jobs in a MessagePack response to `GetJob` or `GetJobs`.
-pub(crate) fn records_in(body: &Bytes) -> Vec<PackedRecord> {
-    let Ok(response) = Raw::parse_response(body) else { return Vec::new() };
-    let mut jobs = Vec::from_iter(field(response, "job"));
-    if let Some(Packed::Array(listed)) = field(response, "jobs").map(|jobs| jobs.value()) {
-        jobs.extend(listed.iter());
-    }
-    let record = |job: Raw<'_>| PackedRecord {
-        record: to_json_value(job.bytes()),
-        data: Ok(field(job, "data").map(|data| body.slice_ref(data.bytes()))),
-    };
-    jobs.into_iter().map(record).collect()
+/// Returns the job in a MessagePack response to `GetJob`.
+pub(crate) fn record_in(body: &Bytes) -> Option<PackedRecord> {
+    let job = field(Raw::parse_response(body).ok()?, "job")?;
+    let data = field(job, "data").map(|data| body.slice_ref(data.bytes()));
+    Some(PackedRecord { record: to_json_value(job.bytes()), data: Ok(data) })
 }
 
 pub(crate) fn pack(value: &Value) -> BytesMut {

@@ -180,12 +180,12 @@ pub struct AddResult {
     pub logged: Option<(u64, String)>,
     /// The ID of the replaced job, from a server that may not have checked [`AddRequest::may_delete`](crate::AddRequest::may_delete).
     pub replaced: Option<String>,
-    /// Whether such a server has shown that `replace` deleted nothing.
-    pub has_kept_owner: bool,
-    /// [`Guarded`](crate::Guarded) takes and saves these.
-    pub late_copies: Vec<crate::saved::LateCopy>,
-    /// Says how the stored job differs from the request.
-    pub note: Option<&'static str>,
+    /// The jobs that have lost the key to the new job, but still exist. [`Guarded`](crate::Guarded) takes, saves and removes these.
+    pub former_owners: Vec<String>,
+    /// [`Guarded`](crate::Guarded) takes and saves this.
+    pub late_copy: Option<crate::saved::LateCopy>,
+    /// Sentences that say how the outcome differs from the request.
+    pub notes: Vec<String>,
 }
 
 impl AddResult {
@@ -195,9 +195,9 @@ impl AddResult {
             job,
             logged: None,
             replaced: None,
-            has_kept_owner: false,
-            late_copies: Vec::new(),
-            note: None,
+            former_owners: Vec::new(),
+            late_copy: None,
+            notes: Vec::new(),
         }
     }
 }

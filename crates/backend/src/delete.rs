@@ -139,6 +139,14 @@ impl Guarded {
             {
                 jobs.push(Job { state: owner.state, ..of_key(held) });
             }
+            // bunqueue cannot refuse to delete a failed job with the add's ID if the key has become free.
+            if self.system() == System::Bunqueue
+                && decision.outcome() != key::Outcome::Created
+                && let Some(id) = &plan.request.job.id
+            {
+                let found = self.flow_nodes(std::slice::from_ref(id), 0).await?;
+                jobs.extend(found.into_iter().map(|node| node.job).filter(|job| job.state == JobState::Failed));
+            }
         } else if decision.outcome() == key::Outcome::Created {
             jobs = jobs.into_iter().map(|job| with_deferred_add(job, false)).collect();
             if let Some(leftover) = self.deferred_add_of(plan).await? {
@@ -151,6 +159,9 @@ impl Guarded {
 
     pub(crate) async fn send_add(&self, plan: &AddJob, at_risk: WorkAtRisk) -> Result<Option<AddResult>> {
         let WorkAtRisk { mut jobs, has_leftover } = at_risk;
+        if plan.request.job.replace && self.backend.keeps_former_owner().await? {
+            jobs.retain(|job| !job.state.is_unfinished());
+        }
         let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
         let mut added = match self.backend.add(&plan.request).await {
             Ok(Some(added)) => added,
@@ -159,18 +170,18 @@ impl Guarded {
         if has_leftover {
             jobs.pop();
         }
-        let mut outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome_of_add(self.system(), job, &added)).collect();
+        let mut outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome_of_add(job, &added)).collect();
         if has_leftover && let Ok(remaining) = self.deferred_add_of(plan).await {
             outcomes.push(if remaining.is_some() { Outcome::Stale } else { Outcome::Applied });
         }
         if let Some(id) = &added.replaced
-            && jobs.iter().chain(added.late_copies.iter().map(|late| &late.job)).all(|job| job.id != *id)
+            && jobs.iter().all(|job| job.id != *id)
             && let Some(store) = &saved.store
         {
             let cause = format!("Job `{id}` took the key just before the add replaced it.");
             store.settle(vec![(Err(cause), Fate::Removed)]);
         }
-        for late in std::mem::take(&mut added.late_copies) {
+        if let Some(late) = added.late_copy.take() {
             let outdated = jobs.iter().position(|job| job.id == late.job.id);
             if self.save_late_copy(late).await
                 && let Some(index) = outdated
@@ -179,6 +190,7 @@ impl Guarded {
             }
         }
         saved.settle(Ok(&outcomes));
+        self.finish_replace(&plan.request.queue, &mut added).await;
         Ok(Some(added))
     }
 }
@@ -190,16 +202,12 @@ pub(crate) struct WorkAtRisk {
     has_leftover: bool,
 }
 
-fn outcome_of_add(system: System, job: &Job, added: &AddResult) -> Outcome {
+fn outcome_of_add(job: &Job, added: &AddResult) -> Outcome {
     match (job.state, &added.decision) {
         (JobState::Gone, Decision::Deferred | Decision::DeferredUpdated)
         | (JobState::Failed, Decision::Created | Decision::Replaced) => Outcome::Applied,
         _ if added.replaced.as_ref() == Some(&job.id) => Outcome::Applied,
         (_, Decision::Replaced) if added.replaced.is_none() => Outcome::Applied,
-        // bunqueue's decision is inferred from later reads, and is `Created` if they fail.
-        (_, Decision::Created) if system == System::Bunqueue && !added.has_kept_owner => {
-            Outcome::Unknown(String::new())
-        }
         (_, Decision::Unknown) => Outcome::Unknown(String::new()),
         _ => Outcome::Stale,
     }

@@ -39,6 +39,7 @@ mod error;
 mod flow_reader;
 mod flow_replay;
 mod flows;
+mod former_owner;
 mod guarded;
 mod identity;
 pub mod incidental;

@@ -29,6 +29,17 @@ pub(crate) fn current_store() -> Result<Arc<dyn CopyStore>> {
     STORE.try_with(Arc::clone).map_err(|_| Error::new(ErrorKind::Other, "This request cannot save removed jobs."))
 }
 
+/// Corrects the copy of `job`, whose removal has deleted an edited version of it, or a new job with its ID. Only a backend whose server
+/// cannot check that in the same step calls this.
+pub fn amend_copy(job: &Job, removed: CopyRead) {
+    if let Ok(store) = current_store()
+        && store.retention().is_some()
+        && let Some(copy) = removed.transpose()
+    {
+        store.amend(job, copy.map_err(|error| error.message));
+    }
+}
+
 /// Stores the copies of one change. Errors are complete sentences.
 pub trait CopyStore: Send + Sync {
     /// Says how long copies are kept, as in "for 7 days". Returns `None` if the user has turned them off.
@@ -39,6 +50,9 @@ pub trait CopyStore: Send + Sync {
 
     /// Stores copies whose removal is about to be sent, and returns the number of each. `now` is the server's time.
     fn save(&self, copies: &[JobCopy], order: ListOrder, now: i64) -> Vec<Result<i64, String>>;
+
+    /// Overwrites the copy that this change has saved of `job`. An error counts as a removed job without a copy.
+    fn amend(&self, job: &Job, copy: Result<JobCopy, String>);
 
     /// Records what became of the jobs of one batch, with the results of saving them.
     fn settle(&self, jobs: Vec<(Result<i64, String>, Fate)>);
@@ -97,9 +111,9 @@ pub struct CopyFacts {
     pub is_same_server: bool,
     /// The job that the last confirmed replay created.
     pub brought_back_as: Option<String>,
-    /// Whether the job has a [`Tie`], and so cannot be brought back.
+    /// False if the job has a [`Tie`], or is back already.
     #[serde(skip)]
-    pub is_tied: bool,
+    pub can_bring_back: bool,
 }
 
 /// What a job belongs to.
@@ -114,7 +128,7 @@ pub enum Tie {
 /// A copy, `None` if the job does not exist, or why this job cannot be read.
 pub type CopyRead = Result<Option<JobCopy>>;
 
-/// A job that appeared or changed after an add's last check, and that the add may have deleted.
+/// A job with an add's custom ID that failed after the add's last check, and that the add may have deleted.
 #[derive(Clone, Debug)]
 pub struct LateCopy {
     pub job: Job,

@@ -89,6 +89,11 @@ pub trait Writer: Backend {
         Err(self.capabilities().unsupported(Capability::Add))
     }
 
+    /// Returns whether an add with `replace` leaves the key's owner in [`AddResult::former_owners`] instead of deleting it.
+    async fn keeps_former_owner(&self) -> Result<bool> {
+        Ok(false)
+    }
+
     /// Identifies the current content of an add's [`Deletions`](crate::Deletions), for [`AddRequest::may_delete`]. Returns `None` if that
     /// condition cannot be checked. Changes nothing.
     async fn work_versions(&self, _jobs: &[Job]) -> Result<Option<Vec<String>>> {

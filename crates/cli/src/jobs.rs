@@ -104,8 +104,7 @@ pub async fn list(
             has_gone |= job.state == JobState::Gone && !removed;
             // A broker's add log lists jobs in the order of their adds.
             if (undo.is_none() || job.removed_at > undo_removed_at)
-                && let Some(saved) =
-                    job.links.saved.as_ref().filter(|saved| saved.brought_back_as.is_none() && !saved.is_tied)
+                && let Some(saved) = job.links.saved.as_ref().filter(|saved| saved.can_bring_back)
             {
                 let queue = job.queue.to_string();
                 undo_removed_at = job.removed_at;

@@ -4,7 +4,7 @@ use super::database::Fallible;
 use super::{SavedJobs, ServerKey, unconfirmed};
 use crate::change::{quoted, shortened};
 use onceover_backend::saved::{CopyStore, Fate, JobCopy, ListOrder};
-use onceover_backend::{Content, JobState, Key, QueueName};
+use onceover_backend::{Content, Job, JobState, Key, QueueName};
 use parking_lot::Mutex;
 use rusqlite::{Connection, OptionalExtension, ToSql, TransactionBehavior, params};
 use serde::{Deserialize, Serialize};
@@ -25,6 +25,10 @@ const INSERT: &str = "INSERT OR FAIL INTO jobs (queue, change, saved_at, removed
 const ROW: &str = "(?1, ?2, ?3, ?4, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
 /// A statement for each row would take twice as long.
 const ROWS_PER_INSERT: usize = 50;
+
+/// The copy keeps its number, and with it its place and the status of its removal.
+const AMEND: &str = "UPDATE jobs SET queue = ?, state = ?, tie = ?, attempts = ?, priority = ?, added_at = ?, runs_at = ?, started_at = ?,
+  finished_at = ?, key = ?, name = ?, options = ?, error = ?, data = ?, packed = ? WHERE queue = ? AND id = ? AND change = ? AND added_at IS ?";
 
 /// One server's saved jobs, opened for one command or request.
 pub struct Archive {
@@ -183,6 +187,39 @@ impl Archive {
         Ok(end - rows..end)
     }
 
+    fn overwrite(&self, connection: &mut Connection, old: &Job, copy: &JobCopy) -> Fallible<()> {
+        let job = &copy.job;
+        let tie: Option<&str> = copy.tie.map(Into::into);
+        connection.pragma_update(None, "synchronous", "FULL")?;
+        let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+        transaction.execute(
+            AMEND,
+            params![
+                self.queue_number(&transaction, &job.queue)?,
+                job.state.as_str(),
+                tie,
+                job.attempts.map(u64::cast_signed),
+                job.priority,
+                job.added_at,
+                job.runs_at,
+                job.started_at,
+                job.finished_at,
+                job.key,
+                job.name,
+                copy.options,
+                job.error.as_ref().and_then(Content::text),
+                job.data.known_text(),
+                copy.packed.as_deref(),
+                self.queue_number(&transaction, &old.queue)?,
+                old.id,
+                self.change,
+                old.added_at
+            ],
+        )?;
+        transaction.commit()?;
+        Ok(connection.pragma_update(None, "synchronous", "NORMAL")?)
+    }
+
     fn queue_number(&self, connection: &Connection, queue: &QueueName) -> Fallible<i64> {
         let server = self.server.get().ok_or("the server is unknown")?;
         let values = (&server.address, server.database, server.ids.join(" "), &queue.prefix, &queue.name);
@@ -243,6 +280,19 @@ impl CopyStore for Archive {
             None => self.store.write(|connection| self.insert(connection, copies, order, now)),
         };
         saved.unwrap_or_else(|error| vec![Err(self.error.get_or_init(|| error).clone()); copies.len()])
+    }
+
+    fn amend(&self, job: &Job, copy: Result<JobCopy, String>) {
+        // A job that could not be saved is counted when its batch is settled.
+        if self.error.get().is_some() {
+            return;
+        }
+        if let Err(cause) = copy.and_then(|copy| self.store.write(|connection| self.overwrite(connection, job, &copy)))
+        {
+            let cause =
+                format!("Job {} changed just before its removal, and its copy is older. {cause}", quoted(&job.id));
+            self.settle(vec![(Err(cause), Fate::Removed)]);
+        }
     }
 
     fn settle(&self, jobs: Vec<(Result<i64, String>, Fate)>) {

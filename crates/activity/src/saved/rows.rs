@@ -11,6 +11,8 @@ use std::collections::HashSet;
 
 const PAGE_ROWS_MAX: usize = 200;
 const UNSETTLED: &str = "status IN ('sent', 'present')";
+/// Decides whether results, hints and buttons offer to bring a job back.
+const CAN_BRING_BACK: &str = "(tie IS NULL AND replayed_as IS NULL)";
 /// The columns after the number, queue, change and status.
 const COLUMNS: &str = "replays, replayed_as, id, name, state, key, attempts, priority, added_at, runs_at,
   started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred";
@@ -47,6 +49,7 @@ pub struct SavedJob {
     pub replays: i64,
     /// The job that the last confirmed replay created.
     pub replayed_as: Option<String>,
+    can_bring_back: bool,
 }
 
 impl SavedJob {
@@ -57,7 +60,7 @@ impl SavedJob {
             is_confirmed: self.is_confirmed,
             is_same_server: self.is_verified,
             brought_back_as: self.replayed_as.clone(),
-            is_tied: self.copy.tie.is_some(),
+            can_bring_back: self.can_bring_back,
         };
         let mut job = self.copy.job.clone();
         job.links.saved = Some(Box::new(facts));
@@ -135,6 +138,7 @@ impl Selection {
             is_verified: queue.is_verified,
             replays: row.get(4)?,
             replayed_as: row.get(5)?,
+            can_bring_back: row.get(23)?,
         })
     }
 }
@@ -192,7 +196,7 @@ impl Archive {
             return Ok(Vec::new());
         }
         let query = format!(
-            "SELECT number, queue, change, {STATUS}, {COLUMNS} FROM {source} AND {} ORDER BY {order}",
+            "SELECT number, queue, change, {STATUS}, {COLUMNS}, {CAN_BRING_BACK} FROM {source} AND {} ORDER BY {order}",
             selection.condition()
         );
         self.store.read(|connection| {
@@ -223,6 +227,16 @@ impl Archive {
             unconfirmed::JOBS
         );
         self.store.read(|connection| Ok(connection.query_row(&query, [], |row| row.get::<_, i64>(0))?.unsigned_abs()))
+    }
+
+    /// Returns whether any of the selected jobs can be brought back.
+    pub fn can_bring_back(&self, selection: &Selection) -> Result<bool, String> {
+        let condition = selection.condition();
+        // The selected change is usually the newest.
+        let query = format!(
+            "SELECT 1 FROM jobs NOT INDEXED WHERE {CAN_BRING_BACK} AND {condition} AND {STATUS} != 'present' ORDER BY number DESC"
+        );
+        self.store.read(|connection| Ok(connection.prepare(&query)?.exists([])?))
     }
 
     /// Returns the numbers of the removed jobs in the order in which to add them again.

@@ -141,7 +141,7 @@ async fn describe(
 }
 
 /// An owner that is replaced between the two reads is missing, although its key is still held.
-async fn read_owner(client: &Client, queue: &str, key: &str) -> Result<Option<Row>, Error> {
+pub(super) async fn read_owner(client: &Client, queue: &str, key: &str) -> Result<Option<Row>, Error> {
     const ATTEMPTS_MAX: usize = 20;
     let mut missing = None;
     for _ in 0..ATTEMPTS_MAX {

@@ -2,6 +2,7 @@
 //! or matched.
 
 use super::keys;
+use super::take_key::PLACEHOLDER;
 use crate::{Client, Subscription};
 use onceover_backend::{Add, Decision, Error, ErrorKind, JobsQuery, Omission, Page, Pages, QueueName, async_trait};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -154,7 +155,7 @@ impl Pages<Add> for LiveAdds {
             let (events, is_open) = subscription.take();
             for event in events {
                 if event.decision == Decision::Created
-                    && event.job.as_ref().is_some_and(|job| self.first_jobs.remove(job))
+                    && event.job.as_ref().is_some_and(|job| self.first_jobs.remove(job) || job.starts_with(PLACEHOLDER))
                 {
                     continue;
                 }

@@ -4,8 +4,10 @@
 pub mod add;
 pub mod background;
 pub mod keys;
+pub mod last_read;
 pub mod limits;
 pub mod live;
 pub mod postgres;
 mod replace_by_id;
-mod snapshot;
+mod sent_add;
+mod take_key;

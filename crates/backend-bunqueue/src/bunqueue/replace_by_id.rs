@@ -1,8 +1,8 @@
-//! Carries out an add with `replace` without sending that option, which would delete whichever job holds the key. On PostgreSQL, no
-//! read shows that job reliably. A plain add returns it, and it is then removed by its ID.
+//! Carries out an add with `replace` without sending that option, which would delete whichever job holds the key. On PostgreSQL, a
+//! batch does not keep other clients out, and no read shows that job reliably. A plain add returns it, and it is then removed by its ID.
 
 use super::add::{is_replaceable, may_delete, read_job};
-use super::keys;
+use super::{keys, last_read};
 use crate::{Client, Push, parse};
 use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind, Job, JobState};
 use serde_json::json;
@@ -49,9 +49,8 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
 }
 
 fn created(id: String, replaced: Option<String>) -> AddResult {
-    let has_kept_owner = replaced.is_none();
-    let decision = if has_kept_owner { Decision::Created } else { Decision::Replaced };
-    AddResult { replaced, has_kept_owner, note: Some(OPTION_NOT_STORED), ..AddResult::new(decision, id) }
+    let decision = if replaced.is_none() { Decision::Created } else { Decision::Replaced };
+    AddResult { replaced, notes: vec![OPTION_NOT_STORED.to_owned()], ..AddResult::new(decision, id) }
 }
 
 /// Returns false if the job has changed since the preview.
@@ -68,7 +67,7 @@ async fn remove(client: &Client, request: &AddRequest, owner: &Job) -> Result<bo
             _ => Ok(false),
         };
     }
-    let Err(rejection) = client.connection().execute_now(json!({ "cmd": "Cancel", "id": owner.id })).await? else {
+    let Err(rejection) = last_read::remove(client, owner, &json!({ "cmd": "Cancel", "id": owner.id })).await? else {
         return Ok(true);
     };
     // After a database error, the job may be gone all the same.

@@ -148,15 +148,8 @@ fn result(seq: u64, record: &AddRecord) -> Result<AddResult> {
     if let Some(rounded) = record.add.rounded() {
         text += &format!(" {}", notes::rounded(rounded));
     }
-    Ok(AddResult {
-        decision,
-        job: job.map(ToString::to_string).unwrap_or_default(),
-        logged: Some((seq, text)),
-        replaced: None,
-        note: None,
-        has_kept_owner: false,
-        late_copies: Vec::new(),
-    })
+    let job = job.map(ToString::to_string).unwrap_or_default();
+    Ok(AddResult { logged: Some((seq, text)), ..AddResult::new(decision, job) })
 }
 
 pub async fn send_flow(broker: &BrokerHandle, adds: &[OriginalAdd], is_dry_run: bool) -> Result<Vec<AddResult>> {
