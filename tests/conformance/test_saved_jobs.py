@@ -307,6 +307,24 @@ def test_a_read_only_connection_replays_locally(t):
 
 
 @on("bullmq")
+def test_an_invalid_size_limit_does_not_prevent_copies(t):
+    job = t.server.add("q")
+    contains(run(*in_queue(t, "remove", job, "--yes"), ONCEOVER_SAVED_JOBS_MB="1GB").stderr, "ONCEOVER_SAVED_JOBS_MB must be")
+    assert [row["id"] for row in copies(t.address)] == [job]
+
+
+@on("bullmq", "bunqueue")
+def test_the_removed_tab_offers_a_change_until_it_is_back(t):
+    run(*in_queue(t, "remove", t.server.add("q"), "--yes"))
+    t.at = t.rpc("openPlace", address=t.address)["address"]
+    t.change("allowChanges", allowed=True)
+    page = t.rpc("jobs", removed="only", limit=10)
+    confirm(t, "bringBack", id=page["savedChange"])
+    assert (page["canBringBack"], t.rpc("jobs", removed="only", limit=10)["canBringBack"]) == (True, False)
+    assert ("q", "Brought back 1 removed job in `q`") in [(entry["queue"], entry["summary"]) for entry in rows("activity")]
+
+
+@on("bullmq")
 def test_a_flow_can_only_be_read_or_replayed_locally(t):
     parent, child = t.server.add_flow("q")
     t.at = t.rpc("openPlace", address=t.address)["address"]
@@ -314,6 +332,7 @@ def test_a_flow_can_only_be_read_or_replayed_locally(t):
     result = confirm(t, "removeFlow", id=f"q/{parent}")
     change = result["savedChange"]
     assert result["canBringBack"] is False and "--change" not in run(*in_queue(t, "jobs", "--removed")).stderr
+    assert t.rpc("jobs", removed="only", limit=10)["canBringBack"] is False
     contains(run(*in_queue(t, "replay", "--change", change, "--yes"), code=3).stderr, "No job can be brought back", "belonged to a flow")
     run(*in_queue(t, "replay", "--removed", child, "--local", "--local-port", t.host.port, "--yes"))
 

@@ -65,8 +65,11 @@ impl Recording {
 
     /// Records the outcome.
     pub fn finish(&self, ending: Ending) {
-        let Ending { outcome, changed, added, summary, detail, is_detail_safe } = ending;
-        let resolved = self.queue.get().map(|name| self.change.clone().with_queue_name(name));
+        let Ending { outcome, changed, added, queue, summary, detail, is_detail_safe } = ending;
+        let resolved = match &queue {
+            Some(name) => Some(self.change.clone().in_queue(name.as_str())),
+            None => self.queue.get().map(|name| self.change.clone().with_queue_name(name)),
+        };
         let (change, limit) = (resolved.as_ref().unwrap_or(&self.change), |text: &str| shortened(text, TEXT_CHARS_MAX));
         let is_made = matches!(outcome, Outcome::Done | Outcome::Partial);
         let summary = summary.unwrap_or_else(|| if is_made { change.result(changed) } else { change.intent() });

@@ -288,6 +288,7 @@ impl Cache {
         JobsPage {
             removed: None,
             saved_change: None,
+            can_bring_back: None,
             revision: self.revision,
             now: self.now(),
             next: (!is_complete || end < search.rows.len()).then(|| end.to_string()),

@@ -70,6 +70,8 @@ pub struct Ending {
     pub changed: Option<u64>,
     /// The job that an add created or was deduplicated by, and whether it was created.
     pub added: Option<(String, bool)>,
+    /// The queue that was changed, if the request does not name it.
+    pub queue: Option<String>,
     /// Replaces the sentence that the change would otherwise have.
     pub summary: Option<String>,
     pub detail: Option<String>,
@@ -79,7 +81,7 @@ pub struct Ending {
 
 impl Ending {
     pub fn new(outcome: Outcome) -> Ending {
-        Ending { outcome, changed: None, added: None, summary: None, detail: None, is_detail_safe: false }
+        Ending { outcome, changed: None, added: None, queue: None, summary: None, detail: None, is_detail_safe: false }
     }
 
     /// Returns the ending of a change that was applied to `changed` items.

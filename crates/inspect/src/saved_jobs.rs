@@ -8,7 +8,9 @@ use onceover_actions::saved::{self, BringBack, Copies, LocalReplay, storage};
 use onceover_actions::ui::{self, Applied, RowSource};
 use onceover_activity::Ending;
 use onceover_activity::saved::{Archive, SavedJob, SavedJobs, Selection, ServerKey};
-use onceover_backend::{AddJob, Backend, BoxFuture, Capability, ErrorKind, Guarded, Plan, QueueSystem, WriteAccess};
+use onceover_backend::{
+    AddJob, Backend, BoxFuture, Capability, ErrorKind, Guarded, Plan, QueueName, QueueSystem, WriteAccess,
+};
 use onceover_backend_view::Connection;
 use onceover_broker::BrokerStatus;
 use onceover_connect::ServerUrl;
@@ -241,7 +243,7 @@ impl<'a> SavedSource<'a> {
             return Err(onceover_backend::Error::server_changed().into());
         }
         let copies = self.select(id).await?;
-        let queues: BTreeSet<_> = plan.sample.iter().map(|job| job.queue.clone()).collect();
+        let queues = plan.queues.clone();
         let progress = plan.apply(&copies, &|_, _| {}).await;
         if let Some(connection) = self.connection {
             for queue in &queues {
@@ -257,7 +259,9 @@ impl<'a> SavedSource<'a> {
             None => done(progress.message()),
         };
         let is_unconfirmed = progress.error.is_some_and(|error| error.kind == ErrorKind::Unconfirmed);
-        Ok(ActionResult { ending: Some(Ending::of_items(progress.added, !result.ok, is_unconfirmed)), ..result })
+        let queue = queues.first().filter(|_| queues.len() == 1).map(QueueName::short);
+        let ending = Ending { queue, ..Ending::of_items(progress.added, !result.ok, is_unconfirmed) };
+        Ok(ActionResult { ending: Some(ending), ..result })
     }
 
     async fn preview_local(self, id: &str) -> Result<ChangePreview, ApiError> {
@@ -286,10 +290,11 @@ impl<'a> SavedSource<'a> {
     async fn replay_locally(self, id: &str, plan: Option<&str>) -> Outcome {
         let stored = self.inspector.saved.local_plans.take(plan, &Subject::job(Action::Replay, id))?;
         let (system, plan) = stored.ok_or_else(missing_plan)?;
+        let queue = Some(plan.request.queue.short());
         let sent = onceover_actions::adds::send(&self.inspector.local_backend(system).await?, plan).await;
         self.inspector.local_server()?.invalidate();
         sent.map_or_else(ui::failed_change, |report| {
-            let ending = Some(Ending::of_add(&report.result.job, report.is_created));
+            let ending = Some(Ending { queue, ..Ending::of_add(&report.result.job, report.is_created) });
             Ok(ActionResult { ending, ..done(format!("Sent to the local broker. {}", report.message)) })
         })
     }

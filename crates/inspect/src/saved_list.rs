@@ -40,6 +40,7 @@ struct Found {
     /// `None` if the matches have not all been counted.
     total: Option<u64>,
     last_change: Option<String>,
+    can_bring_back: Option<bool>,
 }
 
 impl<'a> SavedSource<'a> {
@@ -78,6 +79,7 @@ impl<'a> SavedSource<'a> {
             page.next = found.next.map(|number| format!("{PREFIX}{number}")).or(page.next);
             page.rows.splice(..0, found.rows);
             page.saved_change = found.last_change;
+            page.can_bring_back = found.can_bring_back;
             Ok(Reply::Jobs(page))
         })
     }
@@ -97,6 +99,10 @@ impl<'a> SavedSource<'a> {
         if is_shown {
             found.last_change =
                 self.archive.page(&selection, i64::MAX).map_err(storage)?.first().map(|job| job.change.clone());
+            if found.last_change.is_some() {
+                let last = Selection { change: found.last_change.clone(), ..selection.clone() };
+                found.can_bring_back = Some(self.archive.can_bring_back(&last).map_err(storage)?);
+            }
             self.read_rows(query, &selection, &logged, &mut found).await?;
         }
         Ok(found)

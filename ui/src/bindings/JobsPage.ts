@@ -46,4 +46,8 @@ removed?: number,
 /**
  * In a list of removed jobs, the last change that has saved one.
  */
-savedChange?: string, };
+savedChange?: string, 
+/**
+ * Whether any listed job of that change can be brought back.
+ */
+canBringBack?: boolean, };

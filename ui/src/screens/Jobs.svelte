@@ -238,9 +238,11 @@
       data-testid="jobs.eraseCopies"
       onclick={() => eraseCopies(queue || null, change || null)}>Erase copies…</button
     >
-    <button class="btn" type="button" data-testid="jobs.bringBackLast" onclick={() => bringBack(last)}>
-      <Icon name="redo" size={16} />{change ? 'Bring back all…' : 'Bring back last removal…'}
-    </button>
+    {#if pager.last?.canBringBack}
+      <button class="btn" type="button" data-testid="jobs.bringBackLast" onclick={() => bringBack(last)}>
+        <Icon name="redo" size={16} />{change ? 'Bring back all…' : 'Bring back last removal…'}
+      </button>
+    {/if}
   {/if}
 {/snippet}
 

@@ -15,7 +15,7 @@ use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::decision::predicted_sentences;
 use onceover_views::text::words::{code, count, plural};
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 const REPLAYED: &str = "replayed";
 const SAMPLE_BYTES_MAX: usize = 1_000;
@@ -33,6 +33,7 @@ pub struct BringBack {
     steps: Vec<Step>,
     /// The first jobs, with the start of their payloads.
     pub sample: Vec<Job>,
+    pub queues: BTreeSet<QueueName>,
     /// Whether the copies may come from another server.
     pub is_unverified: bool,
     /// Whether a job was left out because it has been brought back before.
@@ -217,6 +218,7 @@ impl BringBack {
         if self.sample.len() < SAMPLE_ROWS {
             self.sample.push(Job { removed_at: None, ..job.clone().truncated(SAMPLE_BYTES_MAX) });
         }
+        self.queues.insert(job.queue.clone());
         self.steps.push(step);
         Ok(())
     }

@@ -99,7 +99,6 @@ pub fn last_saved(archive: &Archive) -> Option<(Job, bool)> {
         return None;
     }
     let selection = Selection { change: Some(archive.change.clone()), ..select(archive, None).ok()? };
-    let page = archive.page(&selection, i64::MAX).ok()?;
-    let can_return = (page.len() as u64) < archive.receipt().saved || page.iter().any(|saved| saved.copy.tie.is_none());
-    Some((page.into_iter().next()?.copy.job, can_return))
+    let last = archive.page(&selection, i64::MAX).ok()?.into_iter().next()?;
+    Some((last.copy.job, archive.can_bring_back(&selection).ok()?))
 }

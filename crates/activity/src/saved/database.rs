@@ -84,6 +84,9 @@ impl SavedJobs {
     /// Returns the store of a program that runs a broker, and erases expired copies. An ephemeral broker writes no files.
     #[must_use]
     pub fn for_broker(&self, data: &DataLocation) -> SavedJobs {
+        if let Some(warning) = self.limit_warning() {
+            tracing::warn!("{warning}");
+        }
         let mut saved = self.clone();
         if matches!(data, DataLocation::Memory) {
             return SavedJobs { file: None, ..saved };
@@ -101,6 +104,18 @@ impl SavedJobs {
     #[must_use]
     pub fn turned_off(self, is_off: bool) -> SavedJobs {
         SavedJobs { is_off: self.is_off || is_off, ..self }
+    }
+
+    fn limit_bytes(&self) -> Option<u64> {
+        Some(u64::from(self.limit.as_ref()?.parse::<u32>().ok()?) * MEBIBYTE)
+    }
+
+    /// Describes an invalid size limit. It must neither block a removal nor prevent its copies.
+    pub fn limit_warning(&self) -> Option<String> {
+        let is_invalid = !self.is_off && self.limit.is_some() && self.limit_bytes().is_none();
+        is_invalid.then(|| {
+            format!("{LIMIT_VARIABLE} must be a whole number of MiB, such as 1024. The default limit applies.")
+        })
     }
 
     pub fn is_in_memory(&self) -> bool {
@@ -141,11 +156,8 @@ impl SavedJobs {
 
     /// Returns the free bytes, and what limits them. No copy is evicted for a newer one, because its preview has promised to keep it.
     pub(super) fn room(&self, connection: &Connection) -> Fallible<(u64, String)> {
-        let mut limit = if self.is_in_memory() { MEMORY_BYTES_MAX } else { FILE_BYTES_DEFAULT };
-        if let Some(text) = &self.limit {
-            let mebibytes = text.parse::<u32>().map_err(|_| format!("{LIMIT_VARIABLE} must be a whole number"))?;
-            limit = u64::from(mebibytes) * MEBIBYTE;
-        }
+        let default = if self.is_in_memory() { MEMORY_BYTES_MAX } else { FILE_BYTES_DEFAULT };
+        let limit = self.limit_bytes().unwrap_or(default);
         let used = pragma(connection, "page_count")? * pragma(connection, "page_size")?;
         let room = limit.saturating_sub(used.unsigned_abs());
         if let Some(Ok(path)) = &self.file

@@ -235,12 +235,14 @@ pub async fn serve(
     for route in tools.map.values_mut() {
         route.attr.input_schema = Arc::new(arguments::portable(&route.attr.input_schema));
     }
+    let saved_jobs = SavedJobs::from_env().turned_off(no_save);
+    saved_jobs.limit_warning().inspect(|warning| onceover_terminal::warn(warning));
     let session = Session {
         address,
         address_hint,
         allows_changes: allow_changes,
         tools,
-        saved_jobs: SavedJobs::from_env().turned_off(no_save),
+        saved_jobs,
         server: Mutex::default(),
         has_server_changed: false.into(),
     };
