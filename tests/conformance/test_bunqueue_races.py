@@ -151,6 +151,18 @@ def test_an_owner_that_has_just_completed_is_not_listed(t):
     assert (code, "copy" in error, saved(t), payloads(t)) == (0, False, [], ["ours"])
 
 
+@pytest.mark.parametrize("ttl", [None, HOUR])
+@pytest.mark.parametrize("ending", ["drain", "discard", "complete", "fail"])
+def test_the_key_of_a_finished_or_drained_job_is_taken(t, ending, ttl):
+    first = t.server.add("q", {"v": "first"}, key="k", ttl=ttl, jobId="same")
+    if ending in ("drain", "discard"):
+        assert t.server.wire.call(ending.title(), queue="q", id=first)["ok"]
+    else:
+        getattr(t.server, ending)("q", t.server.take("q"))
+    [added] = rows(*in_queue(t, *ADD, "--job-id", "same", "--yes"))
+    assert (added["decision"], payloads(t), owner_payload(t)) == ("created", ["ours"], "ours")
+
+
 def test_a_duplicate_cannot_take_the_key_from_the_add(t):
     def hook(command, forward):
         owners.add(t.server.add("q", {"v": "duplicate"}, key="k"))

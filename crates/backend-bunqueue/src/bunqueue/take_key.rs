@@ -3,8 +3,8 @@
 //!
 //! | Add | If the key is held | If the key is free |
 //! |---|---|---|
-//! | A placeholder with `extend` | Returns the owner's ID | Takes the key |
-//! | The same with a negative TTL | Makes the key expire | Is ignored, because its ID is in use |
+//! | A placeholder | Returns the owner's ID | Takes the key |
+//! | The same, with `extend` and a negative TTL | Makes the key expire | Is ignored, because its ID is in use |
 //! | The real add | Takes the key | Replaces the placeholder before a worker can see it |
 //!
 //! The caller then saves the former owner, and removes it by its ID.
@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 pub const PLACEHOLDER: &str = "onceover-placeholder";
 /// Limits how long a placeholder holds the key if the real add fails and the connection is lost.
 const PLACEHOLDER_TTL_MS: i64 = 10_000;
-/// The batch is sent again only if the key's owner has started in the meantime.
+/// The batch is sent again only if the key's owner has just started, or was drained.
 const ATTEMPTS_MAX: usize = 5;
 
 /// Returns `None` if the add may not delete the key's owner.
@@ -38,7 +38,7 @@ pub async fn send(client: &Client, request: &AddRequest, key: &str) -> Result<Op
             return Err(Error::new(ErrorKind::Other, message));
         }
     }
-    let mut transfer = Transfer { client, request, key, former_owners: Vec::new(), touched: None };
+    let mut transfer = Transfer { client, request, key, former_owners: Vec::new(), touched: None, is_retry: false };
     transfer.run(owner).await.map(Some).map_err(|error| transfer.explain(error))
 }
 
@@ -55,6 +55,7 @@ struct Transfer<'a> {
     former_owners: Vec<String>,
     /// The last known owner, once a request may have changed its key.
     touched: Option<String>,
+    is_retry: bool,
 }
 
 impl Transfer<'_> {
@@ -67,11 +68,14 @@ impl Transfer<'_> {
                     .connection()
                     .execute_now(json!({ "cmd": "RemoveJobDeduplicationKey", "id": job.id }))
                     .await??;
-                self.former_owners.push(job.id.clone());
+                if job.state.is_unfinished() {
+                    self.former_owners.push(job.id.clone());
+                }
             }
             if let Some(added) = self.send_batch(owner.map(|job| job.id)).await? {
                 return Ok(added);
             }
+            self.is_retry = true;
             owner = keys::read_owner(self.client, &self.request.queue.name, self.key).await?.map(|row| row.job);
         }
         Err(Error::new(ErrorKind::Other, "Nothing was added, because the key's owner kept changing. Try again."))
@@ -132,11 +136,12 @@ impl Transfer<'_> {
         command.str("queue", &self.request.queue.name);
         let jobs = command.key("jobs");
         write::array(jobs, 3);
-        for key_ttl in [PLACEHOLDER_TTL_MS, -PLACEHOLDER_TTL_MS] {
+        // `extend` spares listeners a `duplicated` event, but only a plain add takes the key from a job that was drained.
+        for (extend, key_ttl) in [(!self.is_retry, PLACEHOLDER_TTL_MS), (true, -PLACEHOLDER_TTL_MS)] {
             // A placeholder that remains expires before it is due, so it never runs.
             let add = json!({
                 "name": PLACEHOLDER, "data": {}, "customId": placeholder, "ttl": 1, "delay": PLACEHOLDER_TTL_MS,
-                "uniqueKey": self.key, "dedup": { "extend": true, "ttl": key_ttl },
+                "uniqueKey": self.key, "dedup": { "extend": extend, "ttl": key_ttl },
             });
             write_json(jobs, &add);
         }
