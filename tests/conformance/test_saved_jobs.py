@@ -306,6 +306,30 @@ def test_a_read_only_connection_replays_locally(t):
     assert [(row["data"], row["state"]) for row in rows("jobs", "--port", t.host.port)] == [({"to": "ada"}, "waiting")] * 3
 
 
+@on("bullmq", "bunqueue", "onceover")
+@pytest.mark.parametrize("replace", [True, False])
+def test_of_several_jobs_with_one_key_the_one_that_would_win_comes_back(t, replace):
+    for number in range(3):
+        t.server.release("q", "k")
+        t.server.add("q", {"n": number}, key="k", replace=replace, delay=HOUR + number * 1_000)
+    t.server.add("q", delay=HOUR)
+    output = run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes")).stderr
+    assert len(undo(output, code=3)) == 2
+    assert t.server.data("q", t.server.owner("q", "k")) == {"n": 2 if replace else 0}
+
+
+@on("bullmq", "bunqueue", "onceover")
+@pytest.mark.parametrize("replace", [True, False])
+def test_a_replace_says_what_its_undo_needs(t, replace):
+    t.server.add("q", {"v": "first"}, key="k", replace=replace, delay=HOUR)
+    done = run(*in_queue(t, "add", "--key", "k", "--replace", "--delay", "1h", "--data", "{}", "--yes"))
+    assert ("remove the new job" in done.stdout) != replace
+    if not replace:
+        run(*in_queue(t, "remove", t.server.owner("q", "k"), "--yes"))
+    undo(done.stderr)
+    assert t.server.data("q", t.server.owner("q", "k")) == {"v": "first"}
+
+
 @on("bullmq")
 def test_an_invalid_size_limit_does_not_prevent_copies(t):
     job = t.server.add("q")

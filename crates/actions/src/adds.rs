@@ -3,6 +3,7 @@
 use crate::saved::text::forecast;
 use crate::why::recent_adds;
 use crate::{ActionError, queue_name};
+use onceover_backend::saved::is_saving;
 use onceover_backend::status::{NewerWork, StatusList, StatusReport};
 use onceover_backend::{
     Add, AddEdits, AddJob, AddResult, AddTarget, Backend, Capability, Caveat, Consequence, Decision, Error, ErrorKind,
@@ -115,10 +116,24 @@ pub async fn new_queue_warning(backend: &dyn Backend, target: &AddTarget) -> Opt
 /// The preview is out of date, or the add failed or may have been applied.
 pub async fn send(backend: &Guarded, plan: Plan<AddJob>) -> Result<AddReport, ActionError> {
     let losses = plan.prediction.losses.clone();
-    match backend.add(plan).await? {
-        Ok(result) => Ok(AddReport::new(result, &losses)),
-        Err(change) => Err(ActionError::Refused(format!("Nothing was added. {change}"))),
+    let plain_owner = plain_owner(&plan.prediction);
+    let mut result =
+        backend.add(plan).await?.map_err(|change| ActionError::Refused(format!("Nothing was added. {change}")))?;
+    if let Some(owner) = plain_owner
+        && result.decision == Decision::Replaced
+        && result.replaced.as_ref().is_none_or(|replaced| *replaced == owner)
+        && is_saving()
+    {
+        result.notes.push("It had no `replace`, so remove the new job before you bring it back.".to_owned());
     }
+    Ok(AddReport::new(result, &losses))
+}
+
+/// Returns the job that an add will replace, if that job's own add would be a duplicate of the new one.
+fn plain_owner(prediction: &Prediction) -> Option<String> {
+    let owner = prediction.held.as_ref()?.owner.as_ref()?;
+    let is_plain = !owner.dedup?.replace && prediction.losses.contains(&Loss::Owner(owner.id.clone()));
+    is_plain.then(|| owner.id.clone())
 }
 
 /// What an add does to other work, as sentences.
@@ -148,8 +163,15 @@ impl Warnings {
         let status =
             if plan.has_new_payload { StatusReport::default() } else { original_status(backend, plan).await? };
         let deletes_work = plan.prediction.deletes_unfinished_work();
-        let newer = status.newer.clone().or_else(|| newer_owner(plan)).filter(|_| !plan.has_new_payload);
-        let older = newer.map(|newer| older_payload_warning(&newer, deletes_work));
+        let older = match (&status.newer, newer_owner(plan).filter(|_| !plan.has_new_payload)) {
+            (Some(newer), _) => Some(older_payload_warning(newer, deletes_work)),
+            // That job may itself have been brought back, with an earlier payload.
+            (None, Some(NewerWork { job: Some(job), .. })) if deletes_work => Some(format!(
+                "Job {} was added later, so this may replace a newer payload with an older payload.",
+                code(&job)
+            )),
+            (None, newer) => newer.map(|newer| older_payload_warning(&newer, deletes_work)),
+        };
         let redundant = redundant_replay_note(&status).filter(|_| decision.outcome() == Outcome::Created);
         let mut warnings = Warnings { losses, older, redundant, twin: None, note: None };
         let is_beside_owner = matches!(decision, DecisionCode::Replaced | DecisionCode::Moved);

@@ -29,6 +29,11 @@ pub(crate) fn current_store() -> Result<Arc<dyn CopyStore>> {
     STORE.try_with(Arc::clone).map_err(|_| Error::new(ErrorKind::Other, "This request cannot save removed jobs."))
 }
 
+/// Returns whether the current change saves what it deletes.
+pub fn is_saving() -> bool {
+    current_store().is_ok_and(|store| store.retention().is_some())
+}
+
 /// Corrects the copy of `job`, whose removal has deleted an edited version of it, or a new job with its ID. Only a backend whose server
 /// cannot check that in the same step calls this.
 pub fn amend_copy(job: &Job, removed: CopyRead) {

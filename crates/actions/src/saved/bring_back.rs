@@ -26,6 +26,7 @@ const KEY_WAS_FREE: &str =
 const CHECK_QUEUE: &str =
     "If it is not in the queue and has not run, bring back only that job (`--removed ID --again`).";
 const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free, or remove the other job first.";
+const SAME_KEY: &str = "The copy is kept. Bring it back on its own (`--removed ID`) once the key is free.";
 
 /// The plan to bring back the selected copies.
 #[derive(Default)]
@@ -40,6 +41,8 @@ pub struct BringBack {
     pub has_replayed: bool,
     /// The prediction for the first job.
     prediction: Option<String>,
+    /// The copies that share their key with a later job.
+    superseded: HashSet<i64>,
     skipped: Remarks,
     warnings: Remarks,
 }
@@ -127,7 +130,8 @@ impl BringBack {
     /// Changes nothing. `repeats` includes the jobs that have been brought back before.
     pub fn plan(copies: &Copies, repeats: bool) -> BoxFuture<'_, Result<BringBack>> {
         Box::pin(async move {
-            let mut plan = BringBack::default();
+            let superseded = copies.archive.superseded(&copies.selection).map_err(storage)?;
+            let mut plan = BringBack { superseded, ..BringBack::default() };
             let mut queues: HashMap<QueueName, QueueFacts> = HashMap::new();
             for (index, number) in
                 copies.archive.replay_order(&copies.selection).map_err(storage)?.into_iter().enumerate()
@@ -231,6 +235,11 @@ impl BringBack {
         plan: &AddJob,
         facts: &mut QueueFacts,
     ) -> Result<bool> {
+        // The last add with `replace` wins.
+        if plan.prediction.add.dedup.replace && self.superseded.contains(&saved.number) {
+            self.skipped.add("superseded", saved, format!("A later job of this change has the same key. {SAME_KEY}"));
+            return Ok(false);
+        }
         if !creates_work(plan) {
             self.skipped.add("duplicate", saved, format!("{} {STILL_HELD}", predicted_sentences(&plan.prediction)));
             return Ok(false);
@@ -238,11 +247,7 @@ impl BringBack {
         if let Some(key) = &plan.prediction.add.key
             && !facts.planned_keys.insert(key.clone())
         {
-            self.skipped.add(
-                "same key",
-                saved,
-                "An earlier job has the same key. Bring this one back once the key is free.",
-            );
+            self.skipped.add("same key", saved, format!("An earlier job of this change has the same key. {SAME_KEY}"));
             return Ok(false);
         }
         facts.accepts_adds = true;
@@ -301,6 +306,7 @@ impl BringBack {
                 match send(copies, step).await {
                     Ok((job, report)) => {
                         progress.added += 1;
+                        progress.replaced += u64::from(report.result.decision == Decision::Replaced);
                         copies.archive.record_progress(1);
                         on_added(&job, &report);
                         progress.last_message = report.message;
@@ -358,6 +364,8 @@ pub struct Progress {
     /// See [`BringBack::left_out`].
     pub left_out: u64,
     pub error: Option<Error>,
+    /// The added jobs that replaced their key's owner.
+    replaced: u64,
     /// Why the first job was skipped.
     reason: Option<String>,
     last_message: String,
@@ -369,6 +377,8 @@ impl Progress {
         let mut message = format!("Brought back {}.", plural(self.added, "job"));
         if self.added == 1 {
             message += &format!(" {}", self.last_message);
+        } else if self.replaced > 0 {
+            message += &format!(" Replaced {} with the same key.", plural(self.replaced, "other job"));
         }
         if self.left_out > 0 {
             message += &format!(" The preview left out {}.", plural(self.left_out, "job"));

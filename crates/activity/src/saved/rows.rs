@@ -252,6 +252,22 @@ impl Archive {
         })
     }
 
+    /// Returns the numbers of the selected jobs whose key a later one has too.
+    pub fn superseded(&self, selection: &Selection) -> Result<HashSet<i64>, String> {
+        let condition = selection.condition();
+        let query = format!(
+            "SELECT number FROM (
+               SELECT number, row_number() OVER (PARTITION BY queue, key ORDER BY added_at DESC, length(id) DESC, id DESC) AS age
+               FROM jobs WHERE key IS NOT NULL AND tie IS NULL AND {STATUS} != 'present' AND {condition}
+             ) WHERE age > 1"
+        );
+        self.store.read(|connection| {
+            let mut statement = connection.prepare(&query)?;
+            let numbers = statement.query_map([], |row| row.get(0))?.collect::<Result<HashSet<i64>, _>>()?;
+            Ok(numbers)
+        })
+    }
+
     /// Finds the copies of jobs from a broker's add log. A job with the same ID is the same job if it existed when the copy was saved.
     pub fn numbers_of(&self, selection: &Selection, logged: &[Job]) -> Result<HashSet<i64>, String> {
         self.store.read(|connection| {

@@ -35,7 +35,7 @@ pub async fn send(client: &Client, request: &AddRequest, key: &str) -> Result<Op
         }
         if has_dependents(client, owner).await? {
             let message = format!("Nothing was added. Job {} holds the key, and other jobs depend on it.", owner.id);
-            return Err(Error::new(ErrorKind::Other, message));
+            return Err(Error::new(ErrorKind::Forbidden, message));
         }
     }
     let mut transfer = Transfer { client, request, key, former_owners: Vec::new(), touched: None, is_retry: false };

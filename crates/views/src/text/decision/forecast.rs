@@ -63,7 +63,7 @@ pub fn predicted_reason(prediction: &Prediction) -> String {
     let reason = match (&add.key, prediction.has_custom_id, add.is_from_rule) {
         (Some(_), _, true) => "The add is not a duplicate under the queue's rule.",
         (Some(_), _, false) => "The key is not in use.",
-        (None, true, _) => "The job ID is not in use.",
+        (None, true, _) => "The job ID does not block this add.",
         (None, false, true) => "The queue's rule cannot be applied to this payload.",
         (None, false, false) => "The add has no key or job ID, so deduplication does not apply.",
     };
