@@ -23,6 +23,7 @@ def test_the_wrong_queue_is_cleaned_and_brought_back(stage, redis, bullmq):
     expect(stage.at("saved.bringBack")).to_contain_text("3 jobs will be added again")
     stage.click("saved.bringBack.confirm")
     expect(stage.at("jobs.row").filter(has_text="Brought back")).to_have_count(3)
+    expect(stage.at("jobs.bringBackLast")).to_have_count(0)
     assert redis("LLEN", "bull:mail:wait") == 3
     stage.click("jobs.row", id="mail/1")
     expect(stage.at("jobs.data")).to_contain_text("user0")

@@ -122,7 +122,7 @@ def test_a_lost_response_says_that_the_owner_remains(t):
     assert (payloads(t), "Saved a copy" in error) == (["first", "ours"], False)
 
 
-def test_an_owner_that_is_edited_after_its_copy_is_saved_again(t):
+def test_an_owner_that_is_edited_while_it_is_saved_is_saved_again(t):
     def hook(command, forward):
         if command["cmd"] in ("PUSHB", "GetJob") and (reads or command["cmd"] == "PUSHB"):
             reads.append(command.get("id"))
@@ -261,9 +261,11 @@ def test_a_removal_saves_the_job_that_has_just_reused_the_id(t):
 
 
 def test_a_cleanup_saves_the_failed_job_that_has_just_reused_the_id(t):
-    t.server.add_in_state("q", "failed", data={"v": "first"}, jobId="same")
-    clean = ["clean", "--state", "failed", "--older-than", "0"]
-    confirm_with_race(t, clean, lambda: t.server.add_in_state("q", "failed", data={"v": "late"}, jobId="same"), lambda chunk: b"RemoveDlqJob" in chunk)
+    def fail(value):
+        return t.server.add_in_state("q", "failed", data={"v": value}, jobId="same")
+
+    fail("first")
+    confirm_with_race(t, ["clean", "--state", "failed", "--older-than", "0"], lambda: fail("late"), lambda chunk: b"RemoveDlqJob" in chunk)
     assert (payloads(t), saved(t)) == ([], [("same", {"v": "late"})])
 
 

@@ -330,6 +330,16 @@ def test_a_replace_says_what_its_undo_needs(t, replace):
     assert t.server.data("q", t.server.owner("q", "k")) == {"v": "first"}
 
 
+@on("bunqueue")
+def test_the_undo_of_several_jobs_reports_what_it_has_replaced(t):
+    t.server.add("q", key="k", replace=True)
+    t.server.add("q")
+    change = re.search(r"--change (\w+)", run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr)[1]
+    newer = t.server.add("q", key="k")
+    result = run(*in_queue(t, "replay", "--change", change, "--yes")).stderr
+    contains(result, "Brought back 2 jobs. Replaced 1 other job", f"{newer}` had no `replace`")
+
+
 @on("bullmq")
 def test_an_invalid_size_limit_does_not_prevent_copies(t):
     job = t.server.add("q")

@@ -124,7 +124,7 @@ pub async fn send(backend: &Guarded, plan: Plan<AddJob>) -> Result<AddReport, Ac
         && result.replaced.as_ref().is_none_or(|replaced| *replaced == owner)
         && is_saving()
     {
-        result.notes.push("It had no `replace`, so remove the new job before you bring it back.".to_owned());
+        result.notes.push(format!("Job `{owner}` had no `replace`, so remove the new job before you bring it back."));
     }
     Ok(AddReport::new(result, &losses))
 }

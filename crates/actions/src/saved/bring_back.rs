@@ -14,7 +14,7 @@ use onceover_backend::{
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::decision::predicted_sentences;
-use onceover_views::text::words::{code, count, plural};
+use onceover_views::text::words::{code, count, plural, visible_sentence};
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 const REPLAYED: &str = "replayed";
@@ -305,11 +305,9 @@ impl BringBack {
             for step in &self.steps {
                 match send(copies, step).await {
                     Ok((job, report)) => {
-                        progress.added += 1;
-                        progress.replaced += u64::from(report.result.decision == Decision::Replaced);
+                        progress.record(&report);
                         copies.archive.record_progress(1);
                         on_added(&job, &report);
-                        progress.last_message = report.message;
                     }
                     Err(ActionError::Refused(reason)) => {
                         progress.skipped += 1;
@@ -366,19 +364,35 @@ pub struct Progress {
     pub error: Option<Error>,
     /// The added jobs that replaced their key's owner.
     replaced: u64,
+    /// The first distinct [`AddResult::notes`](onceover_backend::AddResult::notes).
+    notes: Vec<String>,
     /// Why the first job was skipped.
     reason: Option<String>,
     last_message: String,
 }
 
 impl Progress {
+    fn record(&mut self, report: &AddReport) {
+        self.added += 1;
+        self.replaced += u64::from(report.result.decision == Decision::Replaced);
+        self.last_message.clone_from(&report.message);
+        for note in &report.result.notes {
+            if self.notes.len() < SAMPLE_ROWS && !self.notes.contains(note) {
+                self.notes.push(note.clone());
+            }
+        }
+    }
+
     /// Leaves out the error.
     pub fn message(&self) -> String {
         let mut message = format!("Brought back {}.", plural(self.added, "job"));
         if self.added == 1 {
             message += &format!(" {}", self.last_message);
-        } else if self.replaced > 0 {
-            message += &format!(" Replaced {} with the same key.", plural(self.replaced, "other job"));
+        } else {
+            if self.replaced > 0 {
+                message += &format!(" Replaced {} with the same key.", plural(self.replaced, "other job"));
+            }
+            message.extend(self.notes.iter().map(|note| format!(" {}", visible_sentence(note))));
         }
         if self.left_out > 0 {
             message += &format!(" The preview left out {}.", plural(self.left_out, "job"));
