@@ -276,6 +276,13 @@ def test_a_removal_saves_an_edit_that_arrives_after_the_last_check(t, is_replace
     assert [(row["id"], row["state"], row["data"]) for row in copies(t.address)] == [(first, "delayed", {"v": "late"})]
 
 
+def test_a_bulk_removal_saves_an_edit_that_arrives_after_the_last_check(t):
+    first, second = (t.server.add("q", {"v": "early"}) for _ in range(2))
+    command = ["remove", "--all", "--state", "waiting"]
+    confirm_with_race(t, command, lambda: edit(t, first), lambda chunk: b"Cancel" in chunk and first.encode() in chunk)
+    assert dict(saved(t)) == {first: {"v": "late"}, second: {"v": "early"}}
+
+
 def test_live_adds_leave_out_the_placeholder(t):
     t.server.add("q")
     with Follower(t.address, "--queue", "q") as follower:

@@ -50,7 +50,7 @@ impl Client {
                     sleep(Duration::from_millis(1)).await;
                 }
                 previous = Some(job);
-                outcomes.push(self.change_job(job, change, jobs.len() == 1).await?);
+                outcomes.push(self.change_job(job, change).await?);
             }
             Ok(())
         };
@@ -58,7 +58,7 @@ impl Client {
         Outcome::complete(outcomes, jobs.len(), result)
     }
 
-    async fn change_job(&self, job: &Job, change: JobChange, is_single: bool) -> Result<Outcome, Error> {
+    async fn change_job(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
         let record = self.record(&job.id).await?.unwrap_or_default();
         // bunqueue's lists and `GetJob` do not report the same options.
         let links = |job: &Job| RowLinks { options: None, ..job.links.clone() };
@@ -85,9 +85,7 @@ impl Client {
             }
             (JobChange::Remove, _) => json!({ "cmd": "Cancel", "id": job.id }),
         };
-        // Each request counts toward the server's rate limit, so a bulk removal reads again only the jobs whose ID can be reused.
-        let reads_again = is_single || record["customId"].is_string();
-        let response = if change == JobChange::Remove && self.kind == ServerKind::Bunqueue && reads_again {
+        let response = if change == JobChange::Remove && self.kind == ServerKind::Bunqueue {
             last_read::remove(self, &checked, &command).await?
         } else {
             self.connection.execute_now(command).await?
