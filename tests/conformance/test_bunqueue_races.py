@@ -1,4 +1,6 @@
 """bunqueue has no conditional commands. An add with `replace` takes the key first, and its former owner is saved before it is removed."""
+from unittest.mock import ANY
+
 import pytest
 
 from attach.follower import Follower
@@ -99,13 +101,14 @@ def test_a_late_job_exists_or_is_saved_wherever_the_connection_is_lost(t, has_ow
         t.server.clear()
         if has_owner:
             replace(t, "first")
-        done = add_through(t, hook, code=1 if limit == 1 else 0)
+        done = add_through(t, hook, code=ANY)
         [job] = late
         assert owner_payload(t) == "ours"
         if t.server.state("q", job) is None:
             assert (job, {"v": "late"}) in saved(t)
         elif limit > 1:
             contains(done.stdout, f"{job}` has lost the key", "in the queue")
+        assert done.returncode == (1 if limit == 1 else 3 if "has lost the key" in done.stdout else 0)
     assert "Cancel" in sent
 
 
@@ -127,7 +130,7 @@ def test_an_owner_that_is_edited_while_it_is_saved_is_saved_again(t):
         if command["cmd"] in ("PUSHB", "GetJob") and (reads or command["cmd"] == "PUSHB"):
             reads.append(command.get("id"))
         response = forward(command)
-        if reads.count(first) == 2 and command.get("id") == first and command["cmd"] == "GetJob":
+        if reads.count(first) == 3 and command.get("id") == first and command["cmd"] == "GetJob":
             edit(t, first)
         return response
 
@@ -178,6 +181,7 @@ def test_an_owner_that_waits_for_another_job_is_replaced(t):
     first = replace(t, "first", dependsOn=[t.server.add("other")])
     assert rows(*in_queue(t, *ADD, "--yes"))[0]["decision"] == "replaced"
     assert (payloads(t), saved(t)) == (["ours"], [(first, {"v": "first"})])
+    contains(rows("activity")[0]["summary"], "replaced the key's owner")
 
 
 def test_an_owner_with_dependents_keeps_the_key(t):
@@ -194,7 +198,8 @@ def test_an_owner_with_a_late_dependent_is_kept(t):
         return forward(command)
 
     first = replace(t, "first")
-    contains(add_through(t, hook).stdout, f"{first}` has lost the key, but is still in the queue. Other jobs depend on it.")
+    contains(add_through(t, hook, code=3).stdout, f"{first}` has lost the key, but is still in the queue. Other jobs depend on it.")
+    assert [entry["outcome"] for entry in rows("activity")] == ["partial"]
     assert (payloads(t), saved(t)) == (["first", "ours"], [])
 
 

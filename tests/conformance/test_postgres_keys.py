@@ -6,7 +6,7 @@ import pytest
 from attach.bunqueue_servers import Postgres
 from conformance.drivers import HOUR, TOKEN, Bunqueue
 from conformance.session import Session
-from conformance.test_replace_races import confirm_with_race, replace
+from conformance.test_replace_races import confirm_with_race, edit, replace
 from conformance.test_saved_jobs import copies, in_queue, rows, run, undo
 from kit.assertions import contains
 from kit.proxy import Disconnect, Proxy, Relay
@@ -150,3 +150,14 @@ def test_an_add_is_not_sent_while_its_id_is_in_use(t):
     t.proxy.on_request = requests.append
     assert rows(*in_queue(t, "replay", job, "--yes"), code=3)[0]["decision"] == "existing.job_id"
     assert b"\xa4PUSH" not in b"".join(requests)
+
+
+def test_the_owner_is_checked_again_just_before_its_removal(t):
+    def is_second_request_after_add(chunk):
+        requests.append(chunk)
+        return len(requests) > 2 and b"\xa4PUSH" in requests[-3]
+
+    requests = []
+    first = replace(t, "first")
+    code, _, _ = confirm_with_race(t, ADD, lambda: edit(t, first), is_second_request_after_add)
+    assert (code, t.server.data("q", first), saved(t)) == (3, {"v": "late"}, [])

@@ -231,6 +231,22 @@ def test_copies_belong_to_one_server_and_database(t):
         contains(run(*replay, code=3).stderr, "--same-server")
         assert other("DBSIZE") == 0
         run(*replay, "--same-server")
+        contains(run("jobs", t.address, "--removed", "--erase", "--yes").stderr, "1 saved job from an unverified server")
+
+
+@on("bunqueue")
+def test_erasing_keeps_the_copies_of_another_address_with_the_same_start_time(t):
+    other = t.server.address()
+    for address in (t.address, other):
+        run("remove", address, "--queue", "q", t.server.add("q"), "--yes")
+    erase = ["jobs", t.address, "--removed", "--erase", "--yes"]
+    contains(run(*erase).stderr, "1 saved job from another address will be kept", "Erased 1 saved job")
+    t.connect()
+    contains(t.rpc("erasePreview")["warning"], "will be kept")
+    t.change("eraseSavedJobs")
+    [kept] = copies(other)
+    assert kept["saved"]["isSameServer"]
+    assert rows(*erase, "--change", kept["saved"]["change"]) == [{"erased": 1}]
 
 
 @on("bullmq")

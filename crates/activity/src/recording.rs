@@ -3,6 +3,7 @@
 use crate::change::{quoted, shortened};
 use crate::saved::Archive;
 use crate::{ActivityLog, Change, Ending, Entry, Outcome, Server};
+use onceover_backend::Decision;
 use onceover_backend::saved::CopyStore;
 use std::sync::{Arc, OnceLock};
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -73,17 +74,22 @@ impl Recording {
         let (change, limit) = (resolved.as_ref().unwrap_or(&self.change), |text: &str| shortened(text, TEXT_CHARS_MAX));
         let is_made = matches!(outcome, Outcome::Done | Outcome::Partial);
         let summary = summary.unwrap_or_else(|| if is_made { change.result(changed) } else { change.intent() });
-        let summary = match (&added, &change.queue) {
-            (Some((job, true)), Some(queue)) if change.target.is_none() => {
+        let mut summary = match (&added, &change.queue) {
+            (Some((job, Decision::Created | Decision::Replaced)), Some(queue)) if change.target.is_none() => {
                 format!("Added job {} to {}", quoted(job), quoted(queue))
             }
-            (Some((job, false)), Some(queue)) if change.target.is_none() => {
+            (Some((job, _)), Some(queue)) if change.target.is_none() => {
                 format!("Sent an add to {}, a duplicate of job {}", quoted(queue), quoted(job))
             }
-            (Some((job, true)), _) => format!("{summary}, which created job {}", quoted(job)),
-            (Some((job, false)), _) => format!("{summary}, a duplicate of job {}", quoted(job)),
+            (Some((job, Decision::Created | Decision::Replaced)), _) => {
+                format!("{summary}, which created job {}", quoted(job))
+            }
+            (Some((job, _)), _) => format!("{summary}, a duplicate of job {}", quoted(job)),
             (None, _) => summary,
         };
+        if matches!(added, Some((_, Decision::Replaced))) {
+            summary += " and replaced the key's owner";
+        }
         let may_quote = change.is_confidential && !is_detail_safe;
         let detail = match outcome {
             Outcome::Done | Outcome::ReadOnly => None,

@@ -5,7 +5,9 @@ use crate::bunqueue::live::LiveAdds;
 use crate::onceover::adds::AddPages;
 use crate::onceover::rules::RuleClient;
 use crate::parent_ids::WithParentIds;
-use crate::{Client, DEPENDENCIES_MAX, Identity, Push, ServerKind, bunqueue, change, onceover, parse, single_page};
+use crate::{
+    Client, DEPENDENCIES_MAX, Identity, Push, ServerKind, bunqueue, change, checked, onceover, parse, single_page,
+};
 use onceover_backend::runs::RunHistory;
 use onceover_backend::saved::{CopyRead, JobCopy};
 use onceover_backend::{
@@ -49,25 +51,40 @@ impl BrokerBackend {
     async fn release_each(&self, keys: &[Key], drop_deferred: bool, outcomes: &mut Vec<Outcome>) -> Result<(), Error> {
         match self.client.kind() {
             ServerKind::Onceover => {
+                let checkpoint = self.client.connection().checkpoint();
                 for (key, current) in keys.iter().zip(self.refresh_keys(keys).await?) {
-                    outcomes.push(match drop_deferred && key.has_deferred_add {
-                        true => Outcome::Refused(DEFERRED_ADD_STAYS.to_owned()),
-                        false => self.client.release(key, current).await?,
+                    if drop_deferred && key.has_deferred_add {
+                        outcomes.push(Outcome::Refused(DEFERRED_ADD_STAYS.to_owned()));
+                        continue;
+                    }
+                    outcomes.push(match self.client.release(key, current, checkpoint).await {
+                        Err(error) if error == checked::outdated() => {
+                            checked::retry(|| self.check_and_release(key)).await?
+                        }
+                        outcome => outcome?,
                     });
                 }
             }
             ServerKind::Bunqueue => {
                 for key in keys {
-                    if let Some(owner) = &key.owner {
-                        // A cached owner would hide that its ID was reused.
-                        self.client.evict(&owner.id);
-                    }
-                    let current = bunqueue::keys::find_again(&self.client, key, 0).await?;
-                    outcomes.push(self.client.release(key, current).await?);
+                    outcomes.push(checked::retry(|| self.check_and_release(key)).await?);
                 }
             }
         }
         Ok(())
+    }
+
+    async fn check_and_release(&self, key: &Key) -> Result<Outcome, Error> {
+        if let Some(owner) = &key.owner {
+            // A cached owner would hide that its ID was reused.
+            self.client.evict(&owner.id);
+        }
+        let checkpoint = self.client.connection().checkpoint();
+        let current = match self.client.kind() {
+            ServerKind::Onceover => self.refresh_keys(std::slice::from_ref(key)).await?.pop().flatten(),
+            ServerKind::Bunqueue => bunqueue::keys::find_again(&self.client, key, 0).await?,
+        };
+        self.client.release(key, current, checkpoint).await
     }
 }
 

@@ -1,9 +1,11 @@
-//! Releases keys, and changes jobs and queues. The protocol has no conditional commands, so each change is checked against a recent read.
+//! Releases keys, and changes jobs and queues. Each change is checked against a recent read, because only a removal on an Onceover
+//! broker can be conditional.
 
-use crate::bunqueue::last_read;
-use crate::{Client, ServerKind, parse};
+use crate::checked::{self, Checkpoint};
+use crate::connection::Command;
+use crate::{Client, ServerKind, last_read, parse};
 use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal, RowLinks, sleep};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::time::Duration;
 
 pub const COMPLETED_NOT_REMOVABLE: &str =
@@ -22,7 +24,7 @@ pub(crate) fn wins_tie(first: &Job, second: &Job) -> bool {
 impl Client {
     /// Releases `key` if it still matches `current`, which the caller has just read. If the owner exists, the server also checks that
     /// it still owns the key.
-    pub async fn release(&self, key: &Key, current: Option<Key>) -> Result<Outcome, Error> {
+    pub(crate) async fn release(&self, key: &Key, current: Option<Key>, since: Checkpoint) -> Result<Outcome, Error> {
         let is_unchanged = current.is_some_and(|current| current.is_unchanged_since(key));
         let Some(owner) = key.owner.as_ref().filter(|_| is_unchanged) else { return Ok(Outcome::Stale) };
         let command = match owner.state {
@@ -32,7 +34,9 @@ impl Client {
             }
             _ => json!({ "cmd": "RemoveJobDeduplicationKey", "id": owner.id }),
         };
-        let response = self.connection.execute(command).await??;
+        // A lost connection shows only when it is used.
+        self.now().await?;
+        let response = self.connection.execute_checked(since, Command::Tree(&command)).await??;
         self.evict(&owner.id);
         Ok(if response["data"]["removed"] == true || response["data"]["count"] == 1 {
             Outcome::Applied
@@ -50,7 +54,7 @@ impl Client {
                     sleep(Duration::from_millis(1)).await;
                 }
                 previous = Some(job);
-                outcomes.push(self.change_job(job, change).await?);
+                outcomes.push(checked::retry(|| self.change_job(job, change)).await?);
             }
             Ok(())
         };
@@ -58,8 +62,23 @@ impl Client {
         Outcome::complete(outcomes, jobs.len(), result)
     }
 
+    /// Returns a job's record, which is null if the job is gone, and its version if the server supports `mayDelete`.
+    async fn versioned_record(&self, id: &str) -> Result<(Value, Option<String>), Error> {
+        if self.kind == ServerKind::Bunqueue {
+            return Ok((self.record(id).await?.unwrap_or_default(), None));
+        }
+        self.evict(id);
+        let mut response =
+            match self.connection.try_query(json!({ "cmd": "GetJob", "id": id, "withVersion": true })).await? {
+                Err(rejection) if rejection.is_not_found() => return Ok((Value::Null, None)),
+                response => response?,
+            };
+        Ok((response["job"].take(), parse::string(&response["jobVersion"])))
+    }
+
     async fn change_job(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
-        let record = self.record(&job.id).await?.unwrap_or_default();
+        let (record, version) = self.versioned_record(&job.id).await?;
+        let checkpoint = self.connection.checkpoint();
         // bunqueue's lists and `GetJob` do not report the same options.
         let links = |job: &Job| RowLinks { options: None, ..job.links.clone() };
         let is_same =
@@ -67,10 +86,14 @@ impl Client {
         let Some(checked) = parse::job(&record).filter(|now| is_same(now) && now.may_have_data_of(job)) else {
             return Ok(Outcome::Stale);
         };
+        // The saved copy may have the former priority.
+        if change == JobChange::Remove && checked.priority != job.priority {
+            return Ok(Outcome::Stale);
+        }
         if change == JobChange::Remove && self.has_waiting_parent(&record).await? {
             return Ok(Refusal::Awaited.into());
         }
-        let command = match (change, job.state) {
+        let mut command = match (change, job.state) {
             (JobChange::Retry, JobState::Completed) => {
                 json!({ "cmd": "RetryCompleted", "queue": job.queue.name, "id": job.id })
             }
@@ -85,15 +108,21 @@ impl Client {
             }
             (JobChange::Remove, _) => json!({ "cmd": "Cancel", "id": job.id }),
         };
-        let response = if change == JobChange::Remove && self.kind == ServerKind::Bunqueue {
-            last_read::remove(self, &checked, &command).await?
+        if change == JobChange::Remove
+            && let Some(version) = &version
+        {
+            command["mayDelete"] = json!([version]);
+        }
+        let response = if change == JobChange::Remove && version.is_none() && !self.connection.is_http() {
+            last_read::remove(self, checkpoint, &checked, &command).await?
         } else {
-            self.connection.execute_now(command).await?
+            self.connection.execute_checked(checkpoint, Command::Tree(&command)).await?
         };
         Ok(match response {
             Ok(response) if response["count"] == 0 => self.explain_skipped_retry(job).await,
             Ok(response) if response["data"]["removed"] == false => Outcome::Stale,
             Ok(_) => Outcome::Applied,
+            Err(rejection) if rejection.is_unexpected_deletion() => Outcome::Stale,
             Err(rejection) => Outcome::Refused(Error::from(rejection).message),
         })
     }

@@ -7,8 +7,7 @@
 use crate::change::wins_tie;
 use crate::connection::Command;
 use crate::old_jobs::aged_from;
-use crate::{Client, ServerKind, parse, rate_limit};
-use onceover_backend::budget::Backoff;
+use crate::{Client, ServerKind, checked, parse};
 use onceover_backend::{
     CleanBatch, CleanJobs, Cleaned, Cleanup, Error, ErrorKind, Job, JobAction, JobChange, JobState,
 };
@@ -33,15 +32,12 @@ impl Client {
         if batch.plan.cleanup.state != JobState::Completed {
             return Ok(Cleaned::of_outcomes(&self.change_jobs(batch.jobs, JobChange::Remove).await?));
         }
-        let mut backoff = Backoff::default();
-        loop {
+        checked::retry(|| async {
             let removable = self.find_removable(batch).await?;
-            match self.remove_oldest(&batch.queue.name, &removable.jobs).await {
-                // The checks are outdated after a wait for the rate limit.
-                Err(error) if error == rate_limit::error() && backoff.wait().await => {}
-                removed => return Ok(summarize(batch, &removable, &removed?)),
-            }
-        }
+            let removed = self.remove_oldest(&batch.queue.name, &removable.jobs).await?;
+            Ok(summarize(batch, &removable, &removed))
+        })
+        .await
     }
 
     async fn find_removable<'a>(&self, batch: CleanBatch<'a>) -> Result<Removable<'a>, Error> {
@@ -100,10 +96,11 @@ impl Client {
     /// Returns the IDs that the server reports as removed.
     async fn remove_oldest(&self, queue: &str, jobs: &[&Job]) -> Result<Vec<String>, Error> {
         let Some(newest) = jobs.last() else { return Ok(Vec::new()) };
+        let checkpoint = self.connection.checkpoint();
         let grace = self.now().await?.saturating_sub(aged_from(newest)).max(0);
         let command =
             json!({ "cmd": "Clean", "queue": queue, "state": "completed", "grace": grace, "limit": jobs.len() });
-        let response = self.connection.execute_command(Command::Urgent(&command)).await??;
+        let response = self.connection.execute_checked(checkpoint, Command::Tree(&command)).await??;
         let ids = parse::rows(&response["ids"], parse::string)
             .map_err(|error| Error::new(ErrorKind::Unconfirmed, error.message))?;
         ids.iter().for_each(|id| self.evict(id));

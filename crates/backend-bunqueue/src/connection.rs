@@ -22,12 +22,13 @@ use onceover_wire::frame::{FRAME_PAYLOAD_BYTES_MAX, FrameDecoder, NextFrame, wri
 use onceover_wire::json::{parse_response, to_json, to_json_value, write_json};
 use serde_json::{Value, json};
 use std::io;
+use std::sync::atomic::{AtomicU64, Ordering};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
 /// Accepts every response that the protocol allows.
-const ANY_SIZE: usize = usize::MAX;
+pub(crate) const ANY_SIZE: usize = usize::MAX;
 const JSON: &str = "application/json";
 const MESSAGEPACK: &str = "application/msgpack";
 /// The start of a TLS alert, which is how a server that requires TLS responds to a plain request.
@@ -36,11 +37,13 @@ const TLS_ALERT: [u8; 2] = [0x15, 0x03];
 /// A connection that sends one request at a time. It connects on first use, and reconnects after an error.
 pub struct Connection {
     address: Address,
-    transport: Mutex<Option<Transport>>,
+    pub(crate) transport: Mutex<Option<Transport>>,
+    /// Counts the waits for the rate limit.
+    pub(crate) waits: AtomicU64,
     pub(crate) pin: Pin,
 }
 
-enum Transport {
+pub(crate) enum Transport {
     Tcp(Stream, FrameDecoder),
     Http(SendRequest<Full<Bytes>>),
 }
@@ -53,8 +56,6 @@ struct TlsAlert;
 #[derive(Clone, Copy)]
 pub(crate) enum Command<'a> {
     Tree(&'a Value),
-    /// A command that must run now or not at all, so it does not wait for the rate limit.
-    Urgent(&'a Value),
     /// A MessagePack command, whose response body is kept. `as_json` converts it for an HTTP API that accepts only JSON.
     Packed {
         name: &'a str,
@@ -78,7 +79,7 @@ impl Received {
 
 impl Connection {
     pub(crate) fn new(address: Address) -> Connection {
-        Connection { address, transport: Mutex::new(None), pin: Pin::default() }
+        Connection { address, transport: Mutex::new(None), waits: AtomicU64::new(0), pin: Pin::default() }
     }
 
     /// Returns another connection to the same address.
@@ -181,10 +182,18 @@ impl Connection {
         commands: &[&[u8]],
         keep_waiting: &(dyn Fn() -> bool + Sync),
     ) -> Result<Vec<Option<Pipelined>>, Error> {
+        self.run_pipeline(&mut *self.transport.lock().await, commands, keep_waiting).await
+    }
+
+    pub(crate) async fn run_pipeline(
+        &self,
+        slot: &mut Option<Transport>,
+        commands: &[&[u8]],
+        keep_waiting: &(dyn Fn() -> bool + Sync),
+    ) -> Result<Vec<Option<Pipelined>>, Error> {
         let lost = |error| {
             Error::new(ErrorKind::Unreachable, format!("The connection to {} was lost: {error}.", self.endpoint()))
         };
-        let mut slot = self.transport.lock().await;
         let Some(Transport::Tcp(mut stream, mut frames)) = slot.take() else {
             return Err(lost(io::Error::from(io::ErrorKind::NotConnected)));
         };
@@ -300,8 +309,7 @@ impl Connection {
         Error::new(ErrorKind::Unreachable, message)
     }
 
-    /// Sends a request, and sends it again while the rate limit refuses it. A refused request was not executed, so this is also
-    /// safe for changes.
+    /// Sends a request, and sends it again while the rate limit refuses it. A refused request was not executed.
     fn exchange<'a>(
         &'a self,
         mut transport: Transport,
@@ -313,14 +321,15 @@ impl Connection {
             loop {
                 let response;
                 (transport, response) = self.exchange_once(transport, request, max_bytes).await?;
-                if !is_rate_limited(&response.tree) || matches!(request, Command::Urgent(_)) || !backoff.wait().await {
+                if !is_rate_limited(&response.tree) || !backoff.wait().await {
                     return Ok((transport, response));
                 }
+                self.waits.fetch_add(1, Ordering::Relaxed);
             }
         })
     }
 
-    async fn exchange_once(
+    pub(crate) async fn exchange_once(
         &self,
         transport: Transport,
         request: Command<'_>,
@@ -349,7 +358,7 @@ async fn exchange_tcp(
 ) -> io::Result<(Transport, Received)> {
     let mut frame = BytesMut::new();
     write_frame(&mut frame, |out| match request {
-        Command::Tree(tree) | Command::Urgent(tree) => write_json(out, tree),
+        Command::Tree(tree) => write_json(out, tree),
         Command::Packed { bytes, .. } => out.extend_from_slice(bytes),
     });
     stream.write_all(&frame).await?;
@@ -404,9 +413,7 @@ async fn exchange_http(
     max_bytes: usize,
 ) -> io::Result<(Transport, Received)> {
     let (name, content_type, body) = match request {
-        Command::Tree(tree) | Command::Urgent(tree) => {
-            (tree["cmd"].as_str().unwrap_or_default(), JSON, Bytes::from(tree.to_string()))
-        }
+        Command::Tree(tree) => (tree["cmd"].as_str().unwrap_or_default(), JSON, Bytes::from(tree.to_string())),
         Command::Packed { name, bytes, as_json: true } => (name, JSON, Bytes::from(to_json(bytes))),
         Command::Packed { name, bytes, as_json: false } => (name, MESSAGEPACK, Bytes::copy_from_slice(bytes)),
     };

@@ -4,7 +4,7 @@
 //! fields, and the original form of every value that was not edited.
 
 use crate::packed::PackedRecord;
-use crate::{Client, ServerKind, parse};
+use crate::{Client, ServerKind, checked, parse};
 use bytes::BytesMut;
 use onceover_backend::{Error, Job, JobState, Outcome};
 use onceover_wire::json::{to_json, to_json_value};
@@ -20,9 +20,14 @@ impl Client {
     /// Replaces a job's payload with `data` (JSON), if a read just before finds the job and its payload unchanged.
     pub async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
         let edited = self.pack_payload(data)?;
+        checked::retry(|| self.update_if_unchanged(job, &edited)).await
+    }
+
+    async fn update_if_unchanged(&self, job: &Job, edited: &[u8]) -> Result<Outcome, Error> {
         let Some(PackedRecord { record, data: stored }) = self.connection.packed_record(&job.id).await? else {
             return Ok(Outcome::Stale);
         };
+        let checkpoint = self.connection.checkpoint();
         self.evict(&job.id);
         if parse::job(&record).is_none_or(|current| current.version != job.version || current.data != job.data) {
             return Ok(Outcome::Stale);
@@ -35,9 +40,10 @@ impl Client {
             map.bool("failed", true);
         }
         let omitted: &[&str] = if self.kind == ServerKind::Bunqueue { &FLOW_FIELDS } else { &[] };
-        map.raw("data", &merged(&edited, &stored?.unwrap_or_default(), omitted));
+        map.raw("data", &merged(edited, &stored?.unwrap_or_default(), omitted));
         drop(map);
-        let response = self.connection.execute_packed("Update", &command).await;
+        let command = self.connection.packed_command("Update", &command).await?;
+        let response = self.connection.execute_checked(checkpoint, command).await;
         self.evict(&job.id);
         Ok(response?.map_or_else(|rejection| Outcome::Refused(Error::from(rejection).message), |_| Outcome::Applied))
     }

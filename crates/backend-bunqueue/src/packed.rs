@@ -46,11 +46,16 @@ impl Connection {
 
     /// Sends a MessagePack command like [`Connection::execute`].
     pub(crate) async fn execute_packed(&self, name: &str, bytes: &[u8]) -> Result<Response, Error> {
+        self.execute_command(self.packed_command(name, bytes).await?).await
+    }
+
+    /// Asks the server which format it accepts, which also checks the connection.
+    pub(crate) async fn packed_command<'a>(&self, name: &'a str, bytes: &'a [u8]) -> Result<Command<'a>, Error> {
         let as_json = !self.accepts_packed().await?;
         if as_json && Raw::parse(bytes).is_ok_and(|command| has_value(command, is_beyond_json)) {
             return Err(self.json_only());
         }
-        self.execute_command(Command::Packed { name, bytes, as_json }).await
+        Ok(Command::Packed { name, bytes, as_json })
     }
 
     pub(crate) async fn accepts_packed(&self) -> Result<bool, Error> {

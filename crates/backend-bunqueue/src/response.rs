@@ -30,8 +30,10 @@ impl Rejection {
         self.reason.contains("(extended TTL)")
     }
 
+    /// Returns whether `mayDelete` has stopped an add or a removal.
     pub fn is_unexpected_deletion(&self) -> bool {
-        self.reason == onceover_engine::api::rejection::Rejection::UnexpectedDeletion.to_string()
+        use onceover_engine::api::rejection::Rejection::{UnexpectedDeletion, UnexpectedRemoval};
+        self.reason == UnexpectedDeletion.to_string() || self.reason == UnexpectedRemoval.to_string()
     }
 }
 

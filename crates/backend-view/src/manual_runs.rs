@@ -1,6 +1,7 @@
 //! Remembers each schedule's last **Run now**. Its job is an ordinary one, so the server does not link it to the schedule.
 
 use crate::connection::Connection;
+use onceover_backend::Decision;
 use onceover_views::api::request::ScheduleRef;
 use onceover_views::api::view::{ActionResult, ScheduleRow};
 use std::collections::HashMap;
@@ -34,10 +35,11 @@ impl ManualRuns {
 impl Connection {
     /// Records the result of a `runSchedule`, if its add was sent.
     pub(crate) fn record_manual_run(&self, schedule: ScheduleRef, result: &ActionResult) {
-        let Some(&(_, is_created)) = result.ending.as_ref().and_then(|ending| ending.added.as_ref()) else { return };
+        let Some((_, decision)) = result.ending.as_ref().and_then(|ending| ending.added.as_ref()) else { return };
         let mut cache = self.cache();
         let Some(queue) = cache.names.find(&schedule.queue) else { return };
         let queue = self.origin.ids().queue(queue).into_owned();
+        let is_created = matches!(decision, Decision::Created | Decision::Replaced);
         let run = ManualRun { at: cache.now(), job: result.job_id.clone(), is_created };
         cache.manual_runs.0.insert((queue, schedule.name), run);
     }

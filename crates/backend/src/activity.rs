@@ -1,5 +1,6 @@
 //! The source and outcome of a change, as the activity log records them.
 
+use crate::{AddResult, Decision};
 use serde::{Deserialize, Serialize};
 
 /// The front end through which a change was made.
@@ -68,8 +69,8 @@ pub struct Ending {
     pub outcome: Outcome,
     /// The number of items that were certainly changed.
     pub changed: Option<u64>,
-    /// The job that an add created or was deduplicated by, and whether it was created.
-    pub added: Option<(String, bool)>,
+    /// The job that an add created or was deduplicated by, and the server's decision.
+    pub added: Option<(String, Decision)>,
     /// The queue that was changed, if the request does not name it.
     pub queue: Option<String>,
     /// Replaces the sentence that the change would otherwise have.
@@ -90,8 +91,12 @@ impl Ending {
     }
 
     /// Returns the ending of an add that the server accepted.
-    pub fn of_add(job: &str, is_created: bool) -> Ending {
-        Ending { added: Some((job.to_owned(), is_created)), ..Ending::new(Outcome::Done) }
+    pub fn of_add(add: &AddResult) -> Ending {
+        let ending = Ending { added: Some((add.job.clone(), add.decision.clone())), ..Ending::new(Outcome::Done) };
+        if add.is_partial {
+            return Ending { outcome: Outcome::Partial, is_detail_safe: true, ..ending.because(add.notes.join(" ")) };
+        }
+        ending
     }
 
     #[must_use]

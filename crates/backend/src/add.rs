@@ -181,7 +181,9 @@ pub struct AddResult {
     /// The ID of the replaced job, from a server that may not have checked [`AddRequest::may_delete`](crate::AddRequest::may_delete).
     pub replaced: Option<String>,
     /// The jobs that have lost the key to the new job, but still exist. [`Guarded`](crate::Guarded) takes, saves and removes these.
-    pub former_owners: Vec<String>,
+    pub former_owners: Vec<crate::FormerOwner>,
+    /// Whether a job that the add should have replaced may still be in the queue. A note names it.
+    pub is_partial: bool,
     /// [`Guarded`](crate::Guarded) takes and saves this.
     pub late_copy: Option<crate::saved::LateCopy>,
     /// Sentences that say how the outcome differs from the request.
@@ -196,6 +198,7 @@ impl AddResult {
             logged: None,
             replaced: None,
             former_owners: Vec::new(),
+            is_partial: false,
             late_copy: None,
             notes: Vec::new(),
         }

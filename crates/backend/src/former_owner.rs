@@ -2,24 +2,37 @@
 
 use crate::saved::ListOrder;
 use crate::{
-    AddResult, Backend, Decision, Error, ErrorKind, Guarded, JobAction, JobChange, JobField, JobState, Outcome,
+    AddResult, Backend, Decision, Error, ErrorKind, Guarded, Job, JobAction, JobChange, JobField, JobState, Outcome,
     QueueName, Refusal, Result, Target,
 };
 
 /// The removal is tried again if the job is edited or changes its state.
 const ATTEMPTS_MAX: usize = 3;
 
+/// A job that has lost its key to an add.
+#[derive(Clone, Debug)]
+pub struct FormerOwner {
+    pub id: String,
+    /// The error says why the job could not be identified.
+    pub job: Result<Job>,
+}
+
 impl Guarded {
     /// Removes the jobs whose key an add has taken. The add has been applied, so a failure becomes a note.
     pub(crate) async fn finish_replace(&self, queue: &QueueName, added: &mut AddResult) {
-        for id in std::mem::take(&mut added.former_owners) {
-            match self.remove_former_owner(queue, &id).await {
+        for FormerOwner { id, job } in std::mem::take(&mut added.former_owners) {
+            let removed = match job {
+                Ok(job) => self.remove_former_owner(queue, &job).await,
+                Err(error) => Err(error),
+            };
+            match removed {
                 Ok(true) => {
                     added.decision = Decision::Replaced;
                     added.notes.extend(added.replaced.replace(id).map(|id| format!("Job `{id}` was deleted.")));
                 }
                 Ok(false) => {}
                 Err(error) => {
+                    added.is_partial = true;
                     let state = if error.kind == ErrorKind::Unconfirmed { "may still be" } else { "is still" };
                     added
                         .notes
@@ -30,12 +43,12 @@ impl Guarded {
     }
 
     /// Returns false if the job has started or is gone, in which case `replace` would not have deleted it either.
-    async fn remove_former_owner(&self, queue: &QueueName, id: &str) -> Result<bool> {
+    async fn remove_former_owner(&self, queue: &QueueName, owner: &Job) -> Result<bool> {
         let kept = |reason: String| Error::new(ErrorKind::Other, reason);
         let has_dependents = || kept("Other jobs depend on it.".to_owned());
         for _ in 0..ATTEMPTS_MAX {
-            let detail = self.read(self.backend.load_job(&queue.to_string(), id, &[JobField::Data])).await?;
-            let job = detail.map(|detail| detail.job);
+            let detail = self.read(self.backend.load_job(&queue.to_string(), &owner.id, &[JobField::Data])).await?;
+            let job = detail.map(|detail| detail.job).filter(|job| job.added_at == owner.added_at);
             let Some(job) = job.filter(|job| job.state.is_unfinished() && job.state != JobState::Active) else {
                 return Ok(false);
             };

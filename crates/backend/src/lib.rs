@@ -90,6 +90,7 @@ pub use error::{Error, ErrorKind, Result, explain_rejection};
 pub use flow_reader::{Flow, FlowLink, FlowMember, FlowNode, LinkKind};
 pub use flow_replay::{BatchMember, NOT_SENT_TOGETHER, ReplayFlow, random_uuid};
 pub use flows::{FLOW_JOBS_MAX, RemoveFlow};
+pub use former_owner::FormerOwner;
 pub use guarded::{Guarded, WriteAccess};
 pub use identity::IdentityCheck;
 pub use intent::Intent;

@@ -38,7 +38,6 @@ pub fn is_saving() -> bool {
 /// cannot check that in the same step calls this.
 pub fn amend_copy(job: &Job, removed: CopyRead) {
     if let Ok(store) = current_store()
-        && store.retention().is_some()
         && let Some(copy) = removed.transpose()
     {
         store.amend(job, copy.map_err(|error| error.message));
@@ -56,7 +55,8 @@ pub trait CopyStore: Send + Sync {
     /// Stores copies whose removal is about to be sent, and returns the number of each. `now` is the server's time.
     fn save(&self, copies: &[JobCopy], order: ListOrder, now: i64) -> Vec<Result<i64, String>>;
 
-    /// Overwrites the copy that this change has saved of `job`. An error counts as a removed job without a copy.
+    /// Records that `job` has changed, and overwrites the copy that this change has saved of it. An error counts as a removed job
+    /// without a copy.
     fn amend(&self, job: &Job, copy: Result<JobCopy, String>);
 
     /// Records what became of the jobs of one batch, with the results of saving them.

@@ -85,7 +85,7 @@ fn decide_new_and_cancel(bencher: Bencher<'_, '_>) {
         let mut effects = Effects::default();
         add(&mut engine, command, &mut effects);
         let id = effects.adds[0].decision.job.clone().expect("a new job stands for the add");
-        engine.handle(NOW, Origin::Internal, Command::Job(JobCommand::Cancel { id }), &mut effects);
+        engine.handle(NOW, Origin::Internal, Command::Job(JobCommand::Cancel { id, may_delete: None }), &mut effects);
         engine.committed();
         effects
     });

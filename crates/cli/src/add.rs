@@ -51,7 +51,8 @@ pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<
         false => terminal::print(report.message),
     }
     // Another job took the key between the steps of a replace.
-    Ok(if result.replaced.is_some() && !report.is_created { CHANGED } else { 0 })
+    let is_only_removed = result.replaced.is_some() && !report.is_created;
+    Ok(if is_only_removed || result.is_partial { CHANGED } else { 0 })
 }
 
 pub async fn replay(
@@ -111,7 +112,7 @@ pub async fn replay(
     {
         note(advice);
     }
-    Ok(if report.is_created || report.is_deferred { 0 } else { CHANGED })
+    Ok(if (report.is_created || report.is_deferred) && !report.result.is_partial { 0 } else { CHANGED })
 }
 
 /// Says how to run a replay whose job ID a finished job still has.

@@ -5,7 +5,7 @@ use onceover_activity::saved::Archive;
 use onceover_activity::{ActivityLog, Change, Ending, Location, Outcome, Recording, Server, Source, Verb};
 use onceover_args::client::ReplayOf;
 use onceover_args::client::{Operation, RuleAction};
-use onceover_backend::{ChangeCounter, Decision, Error, ErrorKind, Guarded, JobChange, QueueName, Tally, WriteAccess};
+use onceover_backend::{ChangeCounter, Error, ErrorKind, Guarded, JobChange, QueueName, Tally, WriteAccess};
 use onceover_broker::common::config::data_file;
 use onceover_connect::ServerUrl;
 use onceover_terminal as terminal;
@@ -141,8 +141,7 @@ impl Recorder {
 
 fn ending(tally: Tally) -> Ending {
     if let Some(add) = tally.add.as_ref().filter(|_| tally.applied == 1) {
-        let is_created = matches!(add.decision, Decision::Created | Decision::Replaced);
-        return Ending { changed: Some(1), ..Ending::of_add(&add.job, is_created) };
+        return Ending { changed: Some(1), ..Ending::of_add(add) };
     }
     let ending = Ending::of_items(tally.applied, tally.error.is_some() || tally.skipped > 0, tally.is_unconfirmed());
     let Some(error) = tally.error else {

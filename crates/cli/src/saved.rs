@@ -5,7 +5,7 @@ use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::recorder::Recorder;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, removed};
 use onceover_actions::adds::{self, AddReport};
-use onceover_actions::saved::{self, BringBack, LocalReplay, storage, text};
+use onceover_actions::saved::{self, BringBack, Erasure, LocalReplay, storage, text};
 use onceover_activity::saved::{Archive, SavedJobs, Selection};
 use onceover_args::saved::{LocalReplayOptions, SavedOptions};
 use onceover_backend::{Backend, Deletions, Error, ErrorKind, Guarded, Job, System};
@@ -58,7 +58,7 @@ pub async fn with_progress<T>(archive: &Archive, total: u64, change: impl Future
 /// Says what a command has saved, and how to bring it back.
 pub fn print_receipt(archive: &Archive, address: &ServerUrl) {
     let receipt = archive.receipt();
-    if let Some(warning) = text::unsaved_warning(&receipt) {
+    if let Some(warning) = text::receipt_warning(&receipt) {
         terminal::warn(&warning);
     }
     let Some((job, can_return)) = saved::last_saved(archive) else { return };
@@ -141,7 +141,7 @@ pub async fn bring_back(
         }
         return Ok(CHANGED);
     }
-    sent.error.map_or(Ok(if sent.left_out + sent.skipped > 0 { CHANGED } else { 0 }), Err)
+    sent.error.map_or(Ok(if sent.left_out + sent.skipped > 0 || sent.is_partial { CHANGED } else { 0 }), Err)
 }
 
 fn print_add(json: bool, job: &Job, report: &AddReport) {
@@ -156,9 +156,10 @@ pub fn erase(
     recorder: Option<&Recorder>,
 ) -> Result<u8, Error> {
     let selection = Selection { id: args.id, change: args.change, ..saved::select(archive, args.queue.as_deref())? };
-    let jobs = archive.count(&selection).map_err(storage)?;
+    let Erasure { selection, jobs, warning } = Erasure::plan(archive, selection)?;
     let queue = args.queue.map(|queue| format!("{} on ", visible(&queue))).unwrap_or_default();
     note(format!("{} from {queue}{} will be erased from this computer.", plural(jobs, "saved job"), server.title()));
+    warning.inspect(|warning| terminal::warn(warning));
     if server.system() == System::Onceover {
         note("The broker's add log keeps its own records. To erase those, use Clear log in its UI.");
     }

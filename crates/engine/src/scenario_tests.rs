@@ -160,7 +160,7 @@ impl Harness {
                 self.engine.check(self.now);
             }
             "restart" => self.restart(),
-            "cancel" => self.run(Command::Job(JobCommand::Cancel { id: self.id(words[1]) })),
+            "cancel" => self.run(Command::Job(JobCommand::Cancel { id: self.id(words[1]), may_delete: None })),
             "discard" => self.run(Command::Job(JobCommand::Discard { claim: self.claim(self.id(words[1])) })),
             "retry" => self.run(Command::Job(JobCommand::RetryJob { id: self.id(words[1]) })),
             "state" => self.run(Command::Query(Query::GetState { id: self.id(words[1]) })),

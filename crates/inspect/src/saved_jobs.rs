@@ -4,7 +4,7 @@ use crate::Inspector;
 use crate::compose::add_saver::AddSaver;
 use crate::inspector::error;
 use crate::query::core_access::read_core;
-use onceover_actions::saved::{self, BringBack, Copies, LocalReplay, storage};
+use onceover_actions::saved::{self, BringBack, Copies, Erasure, LocalReplay, storage};
 use onceover_actions::ui::{self, Applied, RowSource};
 use onceover_activity::Ending;
 use onceover_activity::saved::{Archive, SavedJob, SavedJobs, Selection, ServerKey};
@@ -117,7 +117,7 @@ pub(crate) fn add_receipt(result: &mut ActionResult, archive: &Archive) {
     let receipt = archive.receipt();
     result.saved_change = (receipt.saved > 0).then(|| archive.change.clone());
     result.can_bring_back = saved::last_saved(archive).map(|(_, can_return)| can_return);
-    result.detail = joined(result.detail.take().into_iter().chain(saved::text::unsaved_warning(&receipt)));
+    result.detail = joined(result.detail.take().into_iter().chain(saved::text::receipt_warning(&receipt)));
 }
 
 fn whole(text: String) -> Reply {
@@ -160,7 +160,8 @@ impl<'a> SavedSource<'a> {
                 SavedRequest::BringBack { id } => self.bring_back(&id, plan).await?,
                 SavedRequest::ReplayLocally { id } => self.replay_locally(&id, plan).await?,
                 SavedRequest::EraseSavedJobs { queue, change } => {
-                    let erased = self.archive.erase(&self.listed(queue.as_deref(), change)?).map_err(storage)?;
+                    let erasure = Erasure::plan(self.archive, self.listed(queue.as_deref(), change)?)?;
+                    let erased = self.archive.erase(&erasure.selection).map_err(storage)?;
                     done(format!("Erased {}.", plural(erased, "saved job")))
                 }
             };
@@ -255,7 +256,7 @@ impl<'a> SavedSource<'a> {
         }
         let result = match &progress.error {
             Some(error) => refused(RefusalCode::NotPossible, format!("{} {error}", progress.message())),
-            None if progress.skipped > 0 => refused(RefusalCode::Changed, progress.message()),
+            None if progress.skipped > 0 || progress.is_partial => refused(RefusalCode::Changed, progress.message()),
             None => done(progress.message()),
         };
         let is_unconfirmed = progress.error.is_some_and(|error| error.kind == ErrorKind::Unconfirmed);
@@ -294,19 +295,20 @@ impl<'a> SavedSource<'a> {
         let sent = onceover_actions::adds::send(&self.inspector.local_backend(system).await?, plan).await;
         self.inspector.local_server()?.invalidate();
         sent.map_or_else(ui::failed_change, |report| {
-            let ending = Some(Ending { queue, ..Ending::of_add(&report.result.job, report.is_created) });
+            let ending = Some(Ending { queue, ..Ending::of_add(&report.result) });
             Ok(ActionResult { ending, ..done(format!("Sent to the local broker. {}", report.message)) })
         })
     }
 
     fn preview_erasure(self, queue: Option<&str>, change: Option<String>) -> Result<ChangePreview, ApiError> {
         let scope = queue.map_or_else(|| if change.is_some() { "one change" } else { "all queues" }.to_owned(), code);
-        let jobs = plural(self.archive.count(&self.listed(queue, change)?).map_err(storage)?, "saved job");
+        let erasure = Erasure::plan(self.archive, self.listed(queue, change)?)?;
+        let jobs = plural(erasure.jobs, "saved job");
         let mut text = format!("{jobs} from {scope} will be erased from this computer. This cannot be undone.");
         if self.connection.is_none() {
             text += " The add log keeps its own records until you clear it.";
         }
-        Ok(ChangePreview { text, ..ChangePreview::default() })
+        Ok(ChangePreview { text, warning: erasure.warning, ..ChangePreview::default() })
     }
 
     /// Selects the copies that the Removed tab lists for a queue's ID and a change.

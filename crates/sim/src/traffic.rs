@@ -85,7 +85,7 @@ impl Profile {
             (4, Some(held)) => Command::Fail(fail(random, held)),
             (5, Some(held)) => renewal(random, held),
             (6, _) => Command::AckBulk { acks: held.iter().take(4).map(|held| ack(random, held)).collect() },
-            (7, _) => Command::Job(JobCommand::Cancel { id }),
+            (7, _) => Command::Job(JobCommand::Cancel { id, may_delete: None }),
             (8, _) => self.change(random, id, unreserved),
             (9, _) => Command::Key(KeyCommand::RemoveDeduplicationKey { queue: queue(random), key: self.key(random) }),
             (10, _) => sweep(random),

@@ -199,7 +199,7 @@ fn changes_of_a_job() {
             Command::Job(JobCommand::MoveToWaitingChildren { claim: claim(None) }),
         ),
         (json!({"cmd": "Promote", "id": "a"}), Command::Job(JobCommand::Promote { id: id() })),
-        (json!({"cmd": "Cancel", "id": "a"}), Command::Job(JobCommand::Cancel { id: id() })),
+        (json!({"cmd": "Cancel", "id": "a"}), Command::Job(JobCommand::Cancel { id: id(), may_delete: None })),
         (json!({"cmd": "Discard", "id": "a"}), Command::Job(JobCommand::Discard { claim: claim(None) })),
         (
             json!({"cmd": "AddLog", "id": "a", "message": "m"}),
@@ -324,7 +324,7 @@ fn finished_jobs() {
         (json!({"cmd": "PurgeDlq", "queue": "q"}), Command::Chunked(ChunkedCommand::PurgeDlq { queue: queue.clone() })),
         (
             json!({"cmd": "RemoveDlqJob", "queue": "q", "jobId": "a"}),
-            Command::DeadLetter(DeadLetterCommand::Remove { queue, id: id() }),
+            Command::DeadLetter(DeadLetterCommand::Remove { queue, id: id(), may_delete: None }),
         ),
     ]);
     check_rejected(vec![

@@ -9,7 +9,7 @@ use onceover_backend::saved::CopyStore;
 use onceover_backend::status::StatusReport;
 use onceover_backend::{
     Add, AddEdits, AddJob, AddRequest, AddsMode, Backend, BoxFuture, Decision, Error, ErrorKind, Guarded, Job,
-    JobState, QueueName, Result,
+    JobState, QueueName, Result, System,
 };
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_views::query::limits::SAMPLE_ROWS;
@@ -19,10 +19,12 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 const REPLAYED: &str = "replayed";
 const SAMPLE_BYTES_MAX: usize = 1_000;
-const RESTORED: &str = "Payloads, options, order and due times are kept. Generated IDs, attempts, errors, progress and logs are not \
-    restored, and the jobs join the queue as new adds.";
+const RESTORED: &str = "Payloads, options, order and due times are kept. Generated IDs, past attempts, errors, progress and logs are \
+    not restored, and the jobs join the queue as new adds.";
 const KEY_WAS_FREE: &str =
     "The job's key or ID may have been free since the removal, so a later add may already have done the work.";
+const MAY_BE_OLDER: &str =
+    "If another client edited the job or reused its ID during the removal, the copy has the earlier version.";
 const CHECK_QUEUE: &str =
     "If it is not in the queue and has not run, bring back only that job (`--removed ID --again`).";
 const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free, or remove the other job first.";
@@ -206,6 +208,7 @@ impl BringBack {
         let doubts = [
             (can_be_duplicate, KEY_WAS_FREE),
             (!saved.is_confirmed, text::UNCONFIRMED),
+            (!saved.is_confirmed && backend.system() == System::Bunqueue, MAY_BE_OLDER),
             (!saved.is_verified, text::UNVERIFIED),
             (job.state == JobState::Active, was_running),
         ];
@@ -362,6 +365,8 @@ pub struct Progress {
     /// See [`BringBack::left_out`].
     pub left_out: u64,
     pub error: Option<Error>,
+    /// See [`AddResult::is_partial`](onceover_backend::AddResult::is_partial).
+    pub is_partial: bool,
     /// The added jobs that replaced their key's owner.
     replaced: u64,
     /// The first distinct [`AddResult::notes`](onceover_backend::AddResult::notes).
@@ -374,6 +379,7 @@ pub struct Progress {
 impl Progress {
     fn record(&mut self, report: &AddReport) {
         self.added += 1;
+        self.is_partial |= report.result.is_partial;
         self.replaced += u64::from(report.result.decision == Decision::Replaced);
         self.last_message.clone_from(&report.message);
         for note in &report.result.notes {

@@ -1,10 +1,12 @@
 //! Finds the saved copies of removed jobs, and adds them again (docs/removed-jobs.md).
 
 mod bring_back;
+mod erase;
 mod local;
 pub mod text;
 
 pub use bring_back::{BringBack, Progress};
+pub use erase::Erasure;
 pub use local::{LocalReplay, local_queue};
 
 use onceover_activity::saved::{Archive, SavedJob, Selection, ServerKey};

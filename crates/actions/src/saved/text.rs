@@ -5,6 +5,7 @@ use onceover_activity::saved::{Receipt, SavedJob};
 use onceover_backend::saved::Tie;
 use onceover_backend::{Deletions, Guarded};
 use onceover_views::api::view::CopiesNote;
+use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::key::millis;
 use onceover_views::text::plan::joined;
 use onceover_views::text::words::{code, count, duration, plural};
@@ -36,8 +37,24 @@ pub async fn forecast(backend: &Guarded, plan: &dyn Deletions) -> Option<CopiesN
     Some(CopiesNote { text: joined(sentences)?, is_warning: forecast.cause.is_some() })
 }
 
-pub fn unsaved_warning(receipt: &Receipt) -> Option<String> {
-    Some(format!("No copy was saved of {}. {}", plural(receipt.unsaved, "removed job"), receipt.cause.as_ref()?))
+/// Says how a change has deleted other work than it had previewed or saved.
+pub fn receipt_warning(receipt: &Receipt) -> Option<String> {
+    let mut sentences = Vec::new();
+    if !receipt.changed_late.is_empty() {
+        let ids: Vec<String> = receipt.changed_late.iter().take(SAMPLE_ROWS).map(|id| code(id)).collect();
+        let noun = if ids.len() == 1 { "job" } else { "jobs" };
+        let more = (receipt.changed_late.len() - ids.len()) as u64;
+        let others = if more > 0 { format!(" and {} more", count(more)) } else { String::new() };
+        let fate = if receipt.saved > 0 && receipt.unsaved == 0 { "removed and saved" } else { "removed" };
+        sentences.push(format!(
+            "Another client changed {noun} {}{others}, or reused the ID, after the last check. The newer version was {fate}.",
+ids.join(", ")
+        ));
+    }
+    if let Some(cause) = &receipt.cause {
+        sentences.push(format!("No copy was saved of {}. {cause}", plural(receipt.unsaved, "removed job")));
+    }
+    joined(sentences)
 }
 
 pub fn tie_refusal(tie: Tie) -> String {

@@ -174,9 +174,9 @@ pub(super) async fn apply(source: &dyn RowSource, plan: Plan<AddJob>) -> Outcome
     };
     source.refresh(Applied::Queue(&queue)).await;
     Ok(ActionResult {
-        seq: report.result.logged.map(|(seq, _)| seq),
+        seq: report.result.logged.as_ref().map(|(seq, _)| *seq),
         job_id: Some(source.job_id(&queue, &report.result.job)),
-        ending: Some(Ending::of_add(&report.result.job, report.is_created)),
+        ending: Some(Ending::of_add(&report.result)),
         ..done(report.message)
     })
 }

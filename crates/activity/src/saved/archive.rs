@@ -52,6 +52,8 @@ pub struct Receipt {
     pub unsaved: u64,
     /// Why the first of them has none.
     pub cause: Option<String>,
+    /// The IDs of the jobs that another client changed between their last check and their removal.
+    pub changed_late: Vec<String>,
     pub released: Vec<ReleasedKey>,
 }
 
@@ -283,8 +285,9 @@ impl CopyStore for Archive {
     }
 
     fn amend(&self, job: &Job, copy: Result<JobCopy, String>) {
+        self.receipt.lock().changed_late.push(job.id.clone());
         // A job that could not be saved is counted when its batch is settled.
-        if self.error.get().is_some() {
+        if self.store.is_off || self.error.get().is_some() {
             return;
         }
         if let Err(cause) = copy.and_then(|copy| self.store.write(|connection| self.overwrite(connection, job, &copy)))

@@ -24,6 +24,7 @@ pub struct SavedQueue {
     pub name: QueueName,
     /// Whether the copies certainly come from the connected server.
     pub is_verified: bool,
+    pub is_same_address: bool,
 }
 
 /// Selects copies. `queues` come from [`Archive::queues`], so no selection reaches another server.
@@ -155,11 +156,11 @@ impl Archive {
             let mut queues = Vec::new();
             while let Some(row) = rows.next()? {
                 let ids = row.get::<_, String>(3)?.split_whitespace().map(str::to_owned).collect();
-                if let Some(is_verified) =
-                    server.compare(&ServerKey { address: row.get(1)?, database: row.get(2)?, ids })
-                {
+                let saved = ServerKey { address: row.get(1)?, database: row.get(2)?, ids };
+                if let Some(is_verified) = server.compare(&saved) {
+                    let is_same_address = saved.address == server.address;
                     let name = QueueName { prefix: row.get(4)?, name: row.get(5)? };
-                    queues.push(SavedQueue { number: row.get(0)?, name, is_verified });
+                    queues.push(SavedQueue { number: row.get(0)?, name, is_verified, is_same_address });
                 }
             }
             Ok(queues)

@@ -58,7 +58,7 @@ async fn send_unchanged(client: &Client, request: &AddRequest) -> Result<Option<
         Some(key) => owner_id(client, &request.queue.name, key).await?,
         None => None,
     };
-    let sent = SentAdd::send(client, request, &Push::from(request).encode()).await?;
+    let Some(sent) = SentAdd::send(client, request, &Push::from(request).encode()).await? else { return Ok(None) };
     let Some(response) = push_result(sent.response.clone())? else { return Ok(None) };
     let id = parse::string(&response["id"]).unwrap_or_default();
     let was_seen = owner.as_ref() == Some(&id);

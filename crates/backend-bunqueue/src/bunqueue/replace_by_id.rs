@@ -2,30 +2,35 @@
 //! batch does not keep other clients out, and no read shows that job reliably. A plain add returns it, and it is then removed by its ID.
 
 use super::add::{is_replaceable, may_delete, read_job};
-use super::{keys, last_read};
-use crate::{Client, Push, parse};
+use super::keys;
+use super::sent_add::SentAdd;
+use crate::push::push_result;
+use crate::{Client, Push, checked, last_read, parse};
+use onceover_backend::saved::LateCopy;
 use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind, Job, JobState};
 use serde_json::json;
 
 const OPTION_NOT_STORED: &str = "The server uses PostgreSQL, so the new job is stored without `replace`.";
 
 enum PlainAdd {
-    Created(String),
+    Created(String, Option<Box<LateCopy>>),
     Duplicate(Box<Job>),
     /// The add was a duplicate of a job that is gone by now.
     Gone(String),
+    /// The add was not sent, because another job has taken its custom ID.
+    IdTaken,
 }
 
 /// Returns `None` if the add may not delete the key's owner.
 pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddResult>, Error> {
     let owner = match add_plain(client, request).await? {
-        PlainAdd::Created(id) => return Ok(Some(created(id, None))),
-        PlainAdd::Gone(_) => return Ok(None),
+        PlainAdd::Created(id, late) => return Ok(Some(created(id, late, None))),
+        PlainAdd::Gone(_) | PlainAdd::IdTaken => return Ok(None),
         PlainAdd::Duplicate(owner) => owner,
     };
     let mut replaced = None;
     if is_replaceable(&owner) {
-        if !remove(client, request, &owner).await? {
+        if !checked::retry(|| remove(client, request, &owner)).await? {
             return Ok(None);
         }
         replaced = Some(owner.id.clone());
@@ -33,12 +38,16 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
         client.connection().execute_now(json!({ "cmd": "RemoveJobDeduplicationKey", "id": owner.id })).await??;
     }
     match add_plain(client, request).await {
-        Ok(PlainAdd::Created(id)) => Ok(Some(created(id, replaced))),
+        Ok(PlainAdd::Created(id, late)) => Ok(Some(created(id, late, replaced))),
         Ok(_) if replaced.is_none() => Ok(None),
         Ok(PlainAdd::Duplicate(newer)) => {
             Ok(Some(AddResult { replaced, ..AddResult::new(Decision::ExistingKey, newer.id) }))
         }
         Ok(PlainAdd::Gone(id)) => Ok(Some(AddResult { replaced, ..AddResult::new(Decision::ExistingKey, id) })),
+        Ok(PlainAdd::IdTaken) => {
+            let id = request.job.id.clone().unwrap_or_default();
+            Ok(Some(AddResult { replaced, ..AddResult::new(Decision::ExistingJobId, id) }))
+        }
         // This kind of error keeps the removed job's copy.
         Err(error) => {
             let change = if replaced.is_some() { "was removed" } else { "no longer holds the key" };
@@ -48,9 +57,14 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
     }
 }
 
-fn created(id: String, replaced: Option<String>) -> AddResult {
+fn created(id: String, late: Option<Box<LateCopy>>, replaced: Option<String>) -> AddResult {
     let decision = if replaced.is_none() { Decision::Created } else { Decision::Replaced };
-    AddResult { replaced, notes: vec![OPTION_NOT_STORED.to_owned()], ..AddResult::new(decision, id) }
+    AddResult {
+        replaced,
+        late_copy: late.map(|late| *late),
+        notes: vec![OPTION_NOT_STORED.to_owned()],
+        ..AddResult::new(decision, id)
+    }
 }
 
 /// Returns false if the job has changed since the preview.
@@ -67,7 +81,12 @@ async fn remove(client: &Client, request: &AddRequest, owner: &Job) -> Result<bo
             _ => Ok(false),
         };
     }
-    let Err(rejection) = last_read::remove(client, owner, &json!({ "cmd": "Cancel", "id": owner.id })).await? else {
+    let Some(current) = read_job(client, &owner.id).await?.filter(|job| may_delete(request, job)) else {
+        return Ok(false);
+    };
+    let checkpoint = client.connection().checkpoint();
+    let cancel = json!({ "cmd": "Cancel", "id": owner.id });
+    let Err(rejection) = last_read::remove(client, checkpoint, &current, &cancel).await? else {
         return Ok(true);
     };
     // After a database error, the job may be gone all the same.
@@ -96,17 +115,19 @@ async fn add_plain(client: &Client, request: &AddRequest) -> Result<PlainAdd, Er
         None => client.now().await?,
     };
     push.fields["timestamp"] = timestamp.into();
-    let id = parse::string(&client.push(&push).await?.unwrap_or_default()["id"]).unwrap_or_default();
+    let Some(sent) = SentAdd::send(client, request, &push.encode()).await? else { return Ok(PlainAdd::IdTaken) };
+    let id = parse::string(&push_result(sent.response.clone())?.unwrap_or_default()["id"]).unwrap_or_default();
+    let late = sent.into_late_copy().await.map(Box::new);
     let unconfirmed = |_| Error::unconfirmed(&client.connection().endpoint());
     let record = client.record(&id).await.map_err(unconfirmed)?.unwrap_or_default();
     Ok(match parse::job(&record) {
         Some(job) if job.added_at != Some(timestamp) || record["deduplicationReplace"] == true => {
             PlainAdd::Duplicate(Box::new(job))
         }
-        Some(_) => PlainAdd::Created(id),
+        Some(_) => PlainAdd::Created(id, late),
         // A worker may have completed and removed the new job already.
         None if request.job.id.as_ref().map_or(generated_at(&id) >= Some(timestamp), |own| *own == id) => {
-            PlainAdd::Created(id)
+            PlainAdd::Created(id, late)
         }
         None => PlainAdd::Gone(id),
     })

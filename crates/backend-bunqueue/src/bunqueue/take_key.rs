@@ -10,6 +10,7 @@
 //! The caller then saves the former owner, and removes it by its ID.
 
 use super::add::{is_replaceable, may_delete};
+use super::former_owner::Handover;
 use super::keys;
 use super::sent_add::SentAdd;
 use crate::{Client, Push, parse};
@@ -38,8 +39,9 @@ pub async fn send(client: &Client, request: &AddRequest, key: &str) -> Result<Op
             return Err(Error::new(ErrorKind::Forbidden, message));
         }
     }
-    let mut transfer = Transfer { client, request, key, former_owners: Vec::new(), touched: None, is_retry: false };
-    transfer.run(owner).await.map(Some).map_err(|error| transfer.explain(error))
+    let mut transfer =
+        Transfer { client, request, key, seen: Vec::new(), former_owners: Vec::new(), touched: None, is_retry: false };
+    transfer.run(owner).await.map_err(|error| transfer.explain(error))
 }
 
 async fn has_dependents(client: &Client, job: &Job) -> Result<bool, Error> {
@@ -47,10 +49,20 @@ async fn has_dependents(client: &Client, job: &Job) -> Result<bool, Error> {
     Ok(client.dependents(std::slice::from_ref(&job.id)).await?.iter().any(|dependents| !dependents.is_empty()))
 }
 
+enum Batch {
+    Applied(Box<AddResult>),
+    /// The server rejected the batch, because the key's owner is not queued.
+    Rejected,
+    /// The batch was not sent, because another job has taken the add's custom ID.
+    IdTaken,
+}
+
 struct Transfer<'a> {
     client: &'a Client,
     request: &'a AddRequest,
     key: &'a str,
+    /// The jobs that held the key at any check.
+    seen: Vec<Job>,
     /// The jobs that have lost the key.
     former_owners: Vec<String>,
     /// The last known owner, once a request may have changed its key.
@@ -59,8 +71,9 @@ struct Transfer<'a> {
 }
 
 impl Transfer<'_> {
-    async fn run(&mut self, mut owner: Option<Job>) -> Result<AddResult, Error> {
+    async fn run(&mut self, mut owner: Option<Job>) -> Result<Option<AddResult>, Error> {
         for _ in 0..ATTEMPTS_MAX {
+            self.seen.extend(owner.clone());
             // `extend` is rejected unless the owner is queued.
             if let Some(job) = owner.as_ref().filter(|job| !is_queued(job)) {
                 self.touched = Some(job.id.clone());
@@ -72,24 +85,32 @@ impl Transfer<'_> {
                     self.former_owners.push(job.id.clone());
                 }
             }
-            if let Some(added) = self.send_batch(owner.map(|job| job.id)).await? {
-                return Ok(added);
+            match self.send_batch(owner.map(|job| job.id)).await? {
+                Batch::Applied(added) => return Ok(Some(*added)),
+                Batch::Rejected => self.is_retry = true,
+                Batch::IdTaken if self.touched.is_none() => return Ok(None),
+                Batch::IdTaken => {
+                    return Err(Error::new(
+                        ErrorKind::Other,
+                        "Nothing was added, because another job has taken the ID.",
+                    ));
+                }
             }
-            self.is_retry = true;
             owner = keys::read_owner(self.client, &self.request.queue.name, self.key).await?.map(|row| row.job);
         }
         Err(Error::new(ErrorKind::Other, "Nothing was added, because the key's owner kept changing. Try again."))
     }
 
-    /// Returns `None` if the key's owner is not queued. `expected` held the key at the last check.
-    async fn send_batch(&mut self, expected: Option<String>) -> Result<Option<AddResult>, Error> {
+    /// `expected` held the key at the last check.
+    async fn send_batch(&mut self, expected: Option<String>) -> Result<Batch, Error> {
         let placeholder = format!("{PLACEHOLDER}-{}", random_uuid()?);
         let sent = SentAdd::send(self.client, self.request, &self.encode(&placeholder)).await;
-        let mut sent = sent.inspect_err(|error| {
+        let sent = sent.inspect_err(|error| {
             if error.kind == ErrorKind::Unconfirmed {
                 self.touched = expected.clone().or(self.touched.take());
             }
         })?;
+        let Some(mut sent) = sent else { return Ok(Batch::IdTaken) };
         let ids = match &mut sent.response {
             Ok(response) => response["ids"].take(),
             Err(rejection) => {
@@ -100,7 +121,7 @@ impl Transfer<'_> {
                 }
                 self.touched = expected.or(self.touched.take());
                 if rejection.is_extended() {
-                    return Ok(None);
+                    return Ok(Batch::Rejected);
                 }
                 self.remove_placeholder(&placeholder).await;
                 return Err(rejection.clone().into());
@@ -109,6 +130,7 @@ impl Transfer<'_> {
         let id = parse::string(&ids[2]).unwrap_or_default();
         self.former_owners.extend(parse::string(&ids[0]).filter(|owner| *owner != placeholder));
         let was_owner = self.former_owners.contains(&id);
+        let sent_at = sent.now;
         let mut added = sent.into_result(id, false).await;
         // The server ignores the real add only if another add has just used its custom ID.
         let has_custom_id = self.request.job.id.as_ref() == Some(&added.job);
@@ -120,9 +142,11 @@ impl Transfer<'_> {
             added.notes.extend(self.former_owners.iter().map(|id| format!("Job `{id}` no longer holds the key.")));
         } else {
             added.decision = Decision::Created;
-            added.former_owners = std::mem::take(&mut self.former_owners);
+            let handover =
+                Handover { client: self.client, key: self.key, seen: &self.seen, new_job: &added.job, sent_at };
+            added.former_owners = handover.identify(&self.former_owners).await;
         }
-        Ok(Some(added))
+        Ok(Batch::Applied(Box::new(added)))
     }
 
     fn encode(&self, placeholder: &str) -> BytesMut {

@@ -76,9 +76,14 @@ pub async fn check_replay(client: &Client, seq: u64, fields: &Value) -> Result<(
     Ok(())
 }
 
+/// Requests only the facts about a job. The empty range keeps the broker from searching its log for `hasMore`.
+fn job_query(id: Option<&str>) -> Value {
+    json!({ "cmd": "ListAdds", "request": true, "jobId": id, "limit": 0, "before": 1 })
+}
+
 /// Returns the command that the broker rebuilds from a job, without its payload. An older broker returns `None`.
 pub async fn job_fields(client: &Client, id: &str) -> Result<Option<Value>, Error> {
-    Ok(read_page(client, json!({ "jobId": id, "limit": 0 })).await?.job_fields)
+    Ok(read_page(client, job_query(Some(id))).await?.job_fields)
 }
 
 /// See [`Writer::work_versions`](onceover_backend::Writer::work_versions). An older broker has no versions.
@@ -89,8 +94,7 @@ pub async fn work_versions(client: &Client, jobs: &[Job]) -> Result<Option<Vec<S
     }
     let mut versions = Vec::new();
     for id in ids {
-        let query = json!({ "cmd": "ListAdds", "request": true, "jobId": id, "limit": 0 });
-        let response = client.connection().query(query).await?;
+        let response = client.connection().query(job_query(id)).await?;
         let Some(version) = response["data"].get("jobVersion") else { return Ok(None) };
         versions.extend(version.as_str().map(str::to_owned));
     }

@@ -48,7 +48,9 @@ pub fn load_reply_payloads(reply: &mut Reply, storage: &dyn Storage) -> Result<(
     match reply {
         Reply::Pulled { job: Some(job), .. } => Ok(load_record(&mut job.record, storage)?),
         Reply::PulledBulk { jobs, .. } => load_records(jobs.iter_mut().map(|job| &mut job.record), storage),
-        Reply::Job(record) | Reply::JobByCustomId(record) => Ok(load_record(record, storage)?),
+        Reply::Job(record) | Reply::JobWithVersion(record, _) | Reply::JobByCustomId(record) => {
+            Ok(load_record(record, storage)?)
+        }
         Reply::Jobs(records) | Reply::Dlq(records) => load_records(records.iter_mut(), storage),
         Reply::Result { key: Some(key), result, .. } | Reply::Waited { key: Some(key), result, .. } => {
             Ok(load_blob(result, || storage.result(*key))?)

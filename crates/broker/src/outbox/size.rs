@@ -88,7 +88,7 @@ fn of_reply(reply: &Reply) -> usize {
     match reply {
         Reply::Pulled { job, .. } => job.as_ref().map_or(SMALL, |job| of_record(&job.record)),
         Reply::PulledBulk { jobs, .. } => SMALL + jobs.iter().map(|job| of_record(&job.record)).sum::<usize>(),
-        Reply::Job(record) | Reply::JobByCustomId(record) => of_record(record),
+        Reply::Job(record) | Reply::JobWithVersion(record, _) | Reply::JobByCustomId(record) => of_record(record),
         Reply::Jobs(records) | Reply::Dlq(records) => SMALL + records.iter().map(of_record).sum::<usize>(),
         Reply::Result { result, .. } | Reply::Waited { result, .. } => SMALL + of_blob(result),
         Reply::AddedBulk(added) => SMALL + added.len() * 64,

@@ -45,6 +45,6 @@ impl McpServer {
             Some((_, false)) => response += "\nA copy was saved. To read it, call show_job with removed.",
             None => {}
         }
-        with_warnings(&response, text::unsaved_warning(&self.archive.receipt()).as_slice())
+        with_warnings(&response, text::receipt_warning(&self.archive.receipt()).as_slice())
     }
 }

@@ -22,6 +22,9 @@ pub enum Rejection {
     /// Clients match this text.
     #[error("Nothing was added, because the job that the add would replace has changed")]
     UnexpectedDeletion,
+    /// Clients match this text.
+    #[error("Nothing was removed, because the job has changed or no longer exists")]
+    UnexpectedRemoval,
     #[error("Dependency job not found: {0}")]
     DependencyNotFound(JobId),
     /// A job in a batch depends on itself.

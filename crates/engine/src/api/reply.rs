@@ -246,6 +246,8 @@ pub enum Reply {
     Webhook(WebhookReply),
     /// GetJob: `{ok, job}` with `state`, `returnvalue`, `failedReason`.
     Job(Box<JobRecord>),
+    /// GetJob with `withVersion`: `{ok, job, jobVersion}`.
+    JobWithVersion(Box<JobRecord>, String),
     /// GetJobByCustomId: `{ok, job}` with `returnvalue`, `failedReason`, without `state`.
     JobByCustomId(Box<JobRecord>),
     /// GetJobs: `{ok, jobs}`, each as in GetJob.

@@ -29,7 +29,10 @@ impl Engine {
                 Reply::Dlq(keys.into_iter().map(|generation| self.record(self.job(generation), now)).collect())
             }
             DeadLetterCommand::Stats { queue } => self.dlq_stats(queue),
-            DeadLetterCommand::Remove { queue, id } => self.remove_dlq_job(now, &queue, &id),
+            DeadLetterCommand::Remove { queue, id, may_delete } => {
+                self.check_removal(now, &id, may_delete.as_deref())?;
+                self.remove_dlq_job(now, &queue, &id)
+            }
             DeadLetterCommand::Config { queue } => {
                 let config = self.queues.find(&queue).map_or(QueueSettings::default().dlq, |queue| queue.settings.dlq);
                 Reply::DlqConfig(self.dlq_config(config))

@@ -82,7 +82,10 @@ impl Engine {
             JobCommand::MoveToWait { claim } => self.move_to_wait(now, &claim, effects),
             JobCommand::MoveToWaitingChildren { claim } => self.move_to_waiting_children(now, &claim, effects),
             JobCommand::Promote { id } => self.promote(now, &id),
-            JobCommand::Cancel { id } => self.cancel(now, &id, effects),
+            JobCommand::Cancel { id, may_delete } => {
+                self.check_removal(now, &id, may_delete.as_deref())?;
+                self.cancel(now, &id, effects)
+            }
             JobCommand::Discard { claim } => self.discard(now, &claim, effects),
             JobCommand::RemoveJob { id } => self.remove_manually(now, &id, effects),
             JobCommand::RemoveMoved { id, copied } => self.remove_moved(now, &id, copied, effects),
@@ -119,6 +122,7 @@ impl Engine {
     fn query(&self, now: Timestamp, query: Query) -> Result<Reply, Rejection> {
         Ok(match query {
             Query::GetJob { id } => self.get_job(now, &id)?,
+            Query::GetJobWithVersion { id } => self.get_job_with_version(now, &id)?,
             Query::GetJobByCustomId { id } => self.get_job_by_custom_id(now, &id)?,
             Query::GetState { id } => self.get_state(now, id),
             Query::GetResult { id } => self.get_result(id),

@@ -125,7 +125,7 @@ fn a_parent_does_not_wait_for_an_unrelated_job_with_the_same_id() {
     let skipped = [ImportOutcome::DependencyIdInUse(child.source.id.clone()), ImportOutcome::NameInUse];
     assert_eq!(import(&mut harness, &flow), skipped);
 
-    harness.request(Command::Job(JobCommand::Cancel { id: child.source.id }));
+    harness.request(Command::Job(JobCommand::Cancel { id: child.source.id, may_delete: None }));
     assert_eq!(import(&mut harness, &flow), [JobState::WaitingChildren, JobState::Waiting].map(imported));
 }
 

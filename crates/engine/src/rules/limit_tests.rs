@@ -106,7 +106,7 @@ fn no_refill_timer_without_ready_jobs() {
     assert!(harness.step(Some(pull(1, 50_000))).is_empty(), "it is parked");
     let waiting = |job: &&crate::model::job::Job| job.delivery.is_none();
     let id = harness.engine.jobs().find(waiting).expect("a job that waits").id.clone();
-    assert!(matches!(harness.request(Command::Job(JobCommand::Cancel { id })), Reply::Ok));
+    assert!(matches!(harness.request(Command::Job(JobCommand::Cancel { id, may_delete: None })), Reply::Ok));
 }
 
 #[test]

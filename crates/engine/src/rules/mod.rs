@@ -6,7 +6,7 @@ mod chunked;
 mod clock_correction;
 mod clock_jump;
 pub(crate) mod clock_step;
-mod conditional_add;
+mod conditional;
 mod custom_id;
 mod dead_letter;
 pub(crate) mod dedup;

@@ -36,6 +36,11 @@ impl Engine {
         Ok(Reply::Job(Box::new(self.record(job, now))))
     }
 
+    pub(crate) fn get_job_with_version(&self, now: Timestamp, id: &JobId) -> Result<Reply, Rejection> {
+        let job = self.jobs.by_id(id).ok_or(Rejection::JobNotFound)?;
+        Ok(Reply::JobWithVersion(Box::new(self.record(job, now)), job.work_version(now)))
+    }
+
     /// Finds an unfinished job by its custom ID. Generated IDs do not match.
     pub(crate) fn get_job_by_custom_id(&self, now: Timestamp, id: &JobId) -> Result<Reply, Rejection> {
         let job = self.jobs.by_id(id).filter(|job| job.is_live() && job.has_custom_id);

@@ -125,7 +125,7 @@ fn twins_are_unfinished_jobs_that_lost_their_key() {
     push(&mut engine, NOW, "q", "k");
     assert_eq!(twins(&engine), [first, second]);
     let id = engine.job_by_generation(first).expect("it waits").id.clone();
-    run(&mut engine, NOW, Command::Job(JobCommand::Cancel { id }));
+    run(&mut engine, NOW, Command::Job(JobCommand::Cancel { id, may_delete: None }));
     assert_eq!(twins(&engine), [second]);
 }
 

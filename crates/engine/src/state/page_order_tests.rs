@@ -88,7 +88,7 @@ fn paging_continues_after_a_removed_job() {
         let last = *jobs.last().unwrap();
         let at = all.iter().position(|generation| *generation == last).unwrap();
         let id = engine.job_by_generation(last).unwrap().id.clone();
-        run(&mut engine, Command::Job(JobCommand::Cancel { id }));
+        run(&mut engine, Command::Job(JobCommand::Cancel { id, may_delete: None }));
         assert!(engine.job_by_generation(last).is_none());
         let (rest, _) = page(&engine, &JobsQuery { after, ..query.clone() });
         let left = all[at + 1..].iter().filter(|generation| engine.job_by_generation(**generation).is_some());

@@ -297,7 +297,7 @@ impl Harness {
             }
             Step::Cancel(label) => {
                 let id = self.model.by_label(*label)?;
-                (Command::Job(JobCommand::Cancel { id: self.job_id(id) }), self.model.cancel(id))
+                (Command::Job(JobCommand::Cancel { id: self.job_id(id), may_delete: None }), self.model.cancel(id))
             }
             Step::Remove(label) => {
                 let id = self.model.by_label(*label)?;
@@ -368,7 +368,8 @@ impl Harness {
             }
             Step::RemoveDlq { queue: at, job } => {
                 let id = self.model.by_label(*job)?;
-                let request = DeadLetterCommand::Remove { queue: queue_text(*at), id: self.job_id(id) };
+                let request =
+                    DeadLetterCommand::Remove { queue: queue_text(*at), id: self.job_id(id), may_delete: None };
                 (Command::DeadLetter(request), self.model.remove_dlq(*at, id))
             }
             Step::StopRule(at) => {

@@ -2,7 +2,7 @@
 
 use crate::query::core_access::read_core;
 use crate::query::local_key;
-use onceover_actions::saved::text::unsaved_warning;
+use onceover_actions::saved::text::receipt_warning;
 use onceover_activity::saved::Archive;
 use onceover_backend::saved::{CopyStore, named_job, with_store};
 use onceover_backend::{AddRequest, BoxFuture, Guarded, Job, JobState, Outcome};
@@ -71,7 +71,7 @@ impl SavingAdd {
                 Err(error) => return Ok((response, Some(error.message))),
             }
             if attempts == ATTEMPTS_MAX || json["error"] != Rejection::UnexpectedDeletion.to_string().as_str() {
-                return Ok((response, unsaved_warning(&archive.receipt())));
+                return Ok((response, receipt_warning(&archive.receipt())));
             }
         }
     }

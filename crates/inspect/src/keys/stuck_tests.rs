@@ -30,7 +30,7 @@ fn a_blocked_key_is_stuck_everywhere_and_a_postponed_one_nowhere() {
     push(&bench, Add { custom_id: Some(child.clone()), ..Add::new(spec(None)) });
     let rare = RareOptions { depends_on: vec![child.clone()], ..RareOptions::default() };
     push(&bench, keyed("blocked", JobSpec { rare: Some(rare.into()), ..spec(None) }));
-    act(&bench, Command::Job(JobCommand::Cancel { id: child }));
+    act(&bench, Command::Job(JobCommand::Cancel { id: child, may_delete: None }));
     let replace = DedupRequest { replace: true, ..DedupRequest::default() };
     (0..60).for_each(|_| push(&bench, keyed("postponed", JobSpec { dedup: replace.clone(), ..spec(None) })));
 

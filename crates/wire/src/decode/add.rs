@@ -55,9 +55,7 @@ const PLAIN: SlotSet = SlotSet::of(&[
 pub fn push(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
     let add = names::queue_text(fields).and_then(|queue| {
         let mut add = add(fields, queue, "jobId", &unknown::PUSH, ctx)?;
-        if fields.non_nil("mayDelete").is_some() {
-            add.set_may_delete(Some(fields.texts("mayDelete")?.into_iter().map(str::to_owned).collect()));
-        }
+        add.set_may_delete(fields.texts_if_present("mayDelete")?);
         Ok(add)
     });
     // The broker acts on `replayOnce` before the command reaches the engine.

@@ -65,7 +65,10 @@ pub fn promote(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
 }
 
 pub fn cancel(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
-    engine(Command::Job(JobCommand::Cancel { id: fields.job_id("id")? }))
+    engine(Command::Job(JobCommand::Cancel {
+        id: fields.job_id("id")?,
+        may_delete: fields.texts_if_present("mayDelete")?,
+    }))
 }
 
 pub fn discard(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {

@@ -30,7 +30,11 @@ pub fn purge(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
 }
 
 pub fn remove(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
-    request(DeadLetterCommand::Remove { queue: names::queue(fields)?, id: fields.job_id("jobId")? })
+    request(DeadLetterCommand::Remove {
+        queue: names::queue(fields)?,
+        id: fields.job_id("jobId")?,
+        may_delete: fields.texts_if_present("mayDelete")?,
+    })
 }
 
 pub fn config(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {

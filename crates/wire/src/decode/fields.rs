@@ -271,6 +271,15 @@ impl<'a> Fields<'a> {
         self.ident(name)?.ok_or_else(|| self.required(name))
     }
 
+    /// Works like [`Fields::texts`], but tells a missing list from an empty one.
+    #[inline]
+    pub fn texts_if_present(&self, name: &str) -> Result<Option<Vec<String>>> {
+        if self.non_nil(name).is_none() {
+            return Ok(None);
+        }
+        Ok(Some(self.texts(name)?.into_iter().map(str::to_owned).collect()))
+    }
+
     pub fn job_id(&self, name: &str) -> Result<JobId> {
         self.required_ident(name).map(|text| JobId::parse(&text))
     }

@@ -17,7 +17,12 @@ const WAIT_TIMEOUT_DEFAULT: Millis = Millis(30_000);
 const PAGE_DEFAULT: usize = 100;
 
 pub fn job(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {
-    engine(Command::Query(Query::GetJob { id: fields.job_id("id")? }))
+    let id = fields.job_id("id")?;
+    engine(Command::Query(if fields.is_set("withVersion")? {
+        Query::GetJobWithVersion { id }
+    } else {
+        Query::GetJob { id }
+    }))
 }
 
 pub fn job_by_custom_id(fields: &Fields<'_>, _: &mut DecodeContext) -> Result<Request> {

@@ -41,6 +41,10 @@ pub fn reply(map: &mut MapWriter<'_>, reply: &Reply, ctx: EncodeCtx) {
         }
         Reply::Webhook(response) => webhook::response(map, response),
         Reply::Job(record) => job::record(map.key("job"), record, Extras::StateAndOutcome, ctx),
+        Reply::JobWithVersion(record, version) => {
+            job::record(map.key("job"), record, Extras::StateAndOutcome, ctx);
+            map.str("jobVersion", version);
+        }
         Reply::JobByCustomId(record) => job::record(map.key("job"), record, Extras::Outcome, ctx),
         Reply::Jobs(records) => jobs(map, records, Extras::StateAndOutcome, ctx),
         Reply::State { id, state } => {

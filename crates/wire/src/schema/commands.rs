@@ -70,10 +70,12 @@ fn workers() -> Rows {
 }
 
 fn jobs() -> Rows {
-    let only_id = "Cancel GetJob GetProgress GetResult GetState Promote GetChildrenValues GetFailedChildrenValues \
+    let only_id = "GetProgress GetResult GetState Promote GetChildrenValues GetFailedChildrenValues \
                    GetIgnoredChildrenFailures RemoveChildDependency RemoveUnprocessedChildren";
     vec![
         (only_id, vec![job_id()]),
+        ("Cancel", vec![job_id(), field("mayDelete", Kind::Text.list())]),
+        ("GetJob", vec![job_id(), flag("withVersion")]),
         ("GetJobByCustomId", vec![id("customId").required()]),
         ("Discard MoveToWait MoveToWaitingChildren", vec![job_id(), text("token")]),
         ("ChangeDelay MoveToDelayed", vec![job_id(), number(n::DELAY).required(), text("token")]),
@@ -115,7 +117,7 @@ fn dead_letters() -> Rows {
         ("GetDlqConfig GetDlqStats PurgeDlq", vec![queue()]),
         ("Dlq", vec![queue(), count("count"), filter.clone()]),
         ("RetryDlq", vec![queue(), id("jobId"), count("count"), filter]),
-        ("RemoveDlqJob", vec![queue(), id("jobId").required()]),
+        ("RemoveDlqJob", vec![queue(), id("jobId").required(), field("mayDelete", Kind::Text.list())]),
         ("SetDlqConfig", vec![queue(), field("config", config).required()]),
     ]
 }

@@ -21,7 +21,7 @@ pub enum DeadLetterCommand {
     /// `GetDlqStats`
     Stats { queue: Arc<str> },
     /// `RemoveDlqJob`
-    Remove { queue: Arc<str>, id: JobId },
+    Remove { queue: Arc<str>, id: JobId, may_delete: Option<Vec<String>> },
     /// `GetDlqConfig`
     Config { queue: Arc<str> },
     /// `SetDlqConfig`

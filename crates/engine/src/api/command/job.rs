@@ -55,6 +55,8 @@ pub enum JobCommand {
     },
     Cancel {
         id: JobId,
+        /// The [versions](crate::model::job::Job::work_version) that the job may have. `None` sets no condition.
+        may_delete: Option<Vec<String>>,
     },
     Discard {
         claim: Claim,

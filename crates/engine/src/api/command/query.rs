@@ -11,6 +11,9 @@ pub enum Query {
     GetJob {
         id: JobId,
     },
+    GetJobWithVersion {
+        id: JobId,
+    },
     /// Finds only an unfinished job.
     GetJobByCustomId {
         id: JobId,

@@ -1,6 +1,7 @@
-//! Lets the sender of an add name the work that the add may delete, so that the sender can save that work first.
+//! Lets the sender of an add or a removal name the work that it may delete, so that the sender can save that work first.
 
 use crate::api::rejection::Rejection;
+use crate::model::ids::JobId;
 use crate::model::job::{Job, StoredState};
 use crate::model::job_spec::Add;
 use crate::rules::plan::Action;
@@ -34,5 +35,19 @@ impl Engine {
             }
         }
         Ok(())
+    }
+
+    /// Fails if a removal is conditional, and its job is gone or has another [`Job::work_version`].
+    pub(crate) fn check_removal(
+        &self,
+        now: Timestamp,
+        id: &JobId,
+        may_delete: Option<&[String]>,
+    ) -> Result<(), Rejection> {
+        let Some(versions) = may_delete else { return Ok(()) };
+        match self.jobs.by_id(id) {
+            Some(job) if versions.contains(&job.work_version(now)) => Ok(()),
+            _ => Err(Rejection::UnexpectedRemoval),
+        }
     }
 }

@@ -1,13 +1,13 @@
 //! Reads a job in the same write as a command that can delete it. bunqueue has no conditional commands, but unless it uses PostgreSQL, it
 //! handles the commands that arrive together before it serves another client. The read thus shows what was deleted, even if another
-//! client has edited the job or reused its ID since the last check.
+//! client has edited the job or reused its ID since the last check. An older Onceover broker gets the same read.
 
+use crate::checked::{Checkpoint, outdated};
 use crate::packed::{PackedRecord, pack, record_in};
 use crate::response::Response;
-use crate::{Client, parse, rate_limit};
-use onceover_backend::budget::Backoff;
+use crate::{Client, parse};
 use onceover_backend::saved::amend_copy;
-use onceover_backend::{Error, ErrorKind, Job, JobState};
+use onceover_backend::{Error, Job, JobState};
 use serde_json::{Value, json};
 
 /// A larger command can arrive well after the read before it, so the read is repeated after it. bunqueue runs that first too, because a
@@ -18,10 +18,10 @@ const SMALL_COMMAND_BYTES: usize = 8 * 1024;
 /// bunqueue looks up their `state` later than the rest, possibly after the command.
 pub async fn execute(
     client: &Client,
+    since: Checkpoint,
     command: &[u8],
     id: Option<&str>,
 ) -> Result<(Response, Vec<PackedRecord>), Error> {
-    let connection = client.connection();
     let read = id.map(|id| pack(&json!({ "cmd": "GetJob", "id": id })));
     let mut commands = Vec::from_iter(read.as_deref());
     let index = commands.len();
@@ -29,36 +29,27 @@ pub async fn execute(
     if command.len() > SMALL_COMMAND_BYTES {
         commands.extend(read.as_deref());
     }
-    let mut backoff = Backoff::default();
-    loop {
-        let mut responses = match connection.send_all_with_bodies(&commands, &|| false).await {
-            Err(error) if error.kind == ErrorKind::Unreachable => {
-                return Err(Error::unconfirmed(&connection.endpoint()));
-            }
-            responses => responses?,
-        };
-        if let Some(executed) = responses.remove(index) {
-            let records = responses.iter().flatten().filter_map(|read| record_in(&read.body)).collect();
-            return Ok((executed.response, records));
-        }
-        if !backoff.wait().await {
-            return Err(rate_limit::error());
-        }
-        // The server may have closed the connection in the meantime.
-        client.now().await?;
-    }
+    let mut responses = client.connection().execute_all_checked(since, &commands).await?;
+    let executed = responses.remove(index).ok_or_else(outdated)?;
+    let records = responses.iter().flatten().filter_map(|read| record_in(&read.body)).collect();
+    Ok((executed.response, records))
 }
 
 /// Sends a `command` that removes the job `checked`, and amends the job's saved copy if something else was removed.
-pub async fn remove(client: &Client, checked: &Job, command: &Value) -> Result<Response, Error> {
-    let (response, mut records) = execute(client, &pack(command), Some(&checked.id)).await?;
+pub async fn remove(client: &Client, since: Checkpoint, checked: &Job, command: &Value) -> Result<Response, Error> {
+    let (response, mut records) = execute(client, since, &pack(command), Some(&checked.id)).await?;
     let is_removed = response.as_ref().is_ok_and(|response| response["data"]["removed"] != false);
     let Some(mut found) = records.pop().filter(|_| is_removed) else { return Ok(response) };
     found.record["state"] = state_at_removal(checked, &found.record).as_str().into();
-    if parse::job(&found.record).is_some_and(|job| job.added_at != checked.added_at || !job.may_have_data_of(checked)) {
+    if parse::job(&found.record).is_some_and(|job| !is_same_version(&job, checked)) {
         amend_copy(checked, client.copy_of(found).await);
     }
     Ok(response)
+}
+
+fn is_same_version(job: &Job, checked: &Job) -> bool {
+    (job.added_at, job.priority, job.runs_at) == (checked.added_at, checked.priority, checked.runs_at)
+        && job.may_have_data_of(checked)
 }
 
 fn state_at_removal(checked: &Job, record: &Value) -> JobState {

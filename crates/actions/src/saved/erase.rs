@@ -1,0 +1,44 @@
+//! Decides which copies an erasure may delete.
+
+use super::storage;
+use onceover_activity::saved::{Archive, Selection};
+use onceover_backend::Result;
+use onceover_views::text::plan::joined;
+use onceover_views::text::words::plural;
+
+pub struct Erasure {
+    pub selection: Selection,
+    pub jobs: u64,
+    /// Describes the copies that may come from another server.
+    pub warning: Option<String>,
+}
+
+impl Erasure {
+    /// Keeps the listed copies that only a start time links to this server, unless the user has named their change.
+    pub fn plan(archive: &Archive, mut selection: Selection) -> Result<Erasure> {
+        let count = |selection: &Selection| archive.count(selection).map_err(storage);
+        let mut warnings = Vec::new();
+        if selection.change.is_none() {
+            let others =
+                selection.queues.extract_if(.., |queue| !queue.is_verified && !queue.is_same_address).collect();
+            let kept = count(&Selection { queues: others, ..selection.clone() })?;
+            if kept > 0 {
+                warnings.push(format!(
+                    "{} from another address will be kept, because that may be another server. To erase such copies, connect to \
+                     that address or select their change.",
+                    plural(kept, "saved job")
+                ));
+            }
+        }
+        let mut unverified = selection.clone();
+        unverified.queues.retain(|queue| !queue.is_verified);
+        let unverified = count(&unverified)?;
+        if unverified > 0 {
+            warnings.push(format!(
+                "This erases {} from an unverified server. The server may have restarted, or its address may now lead to another one.",
+                plural(unverified, "saved job")
+            ));
+        }
+        Ok(Erasure { jobs: count(&selection)?, selection, warning: joined(warnings) })
+    }
+}
