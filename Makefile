@@ -7,7 +7,7 @@ TAURI := ui/node_modules/.bin/tauri
 UI_SOURCES := $(shell find $(addprefix ui/,src public index.html package.json package-lock.json svelte.config.js tsconfig.json vite.config.ts))
 
 .DEFAULT_GOAL := help
-.PHONY: help setup setup-headless setup-package setup-test setup-lint setup-test-all run dev headless test lint test-all test-changed test-programs simulate soak audit bench bench-bunqueue bench-everyday bench-rivals bench-history bench-instructions bench-lists bench-keys bench-drag bench-drain bench-hangs bench-hook bench-hostile bench-window screenshots build package package-npm package-python check-install check-elsewhere
+.PHONY: help setup setup-headless setup-package setup-test setup-lint setup-test-all run dev headless test lint test-all test-changed test-programs simulate soak audit bench bench-bunqueue bench-everyday bench-rivals bench-history bench-instructions bench-lists bench-keys bench-drag bench-drain bench-remove bench-hangs bench-hook bench-hostile bench-window screenshots build package package-npm package-python check-install check-elsewhere
 
 help: ## List the available targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -130,6 +130,10 @@ bench-drag: setup-test ui/dist/index.html ## Measure how quickly the playground'
 bench-drain: setup-test ui/dist/index.html ## Measure how much saved copies slow the drain of 100,000 jobs; ARGS=OLDER_ONCEOVERD
 	cargo build --quiet --release --package onceover-headless --bin onceoverd
 	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/budget/drain.py $(ARGS)
+
+bench-remove: setup-test ui/dist/index.html ## Measure how much saved copies slow the removal of 100,000 jobs on a connection; ARGS=--help
+	cargo build --quiet --release --package onceover-headless --bin onceoverd
+	@ONCEOVERD=$(TARGET)/release/onceoverd $(PYTHON) tests/budget/remove.py $(ARGS)
 
 bench-hangs: setup-test ui/dist/index.html ## Repeat the BullMQ benchmark, and save the logs and stacks of any round that hangs; ARGS="--rounds 300"
 	cargo build --quiet --profile profiling --package onceover-headless --bin onceoverd
