@@ -41,10 +41,7 @@ pub fn reply(map: &mut MapWriter<'_>, reply: &Reply, ctx: EncodeCtx) {
         }
         Reply::Webhook(response) => webhook::response(map, response),
         Reply::Job(record) => job::record(map.key("job"), record, Extras::StateAndOutcome, ctx),
-        Reply::JobWithVersion(record, version) => {
-            job::record(map.key("job"), record, Extras::StateAndOutcome, ctx);
-            map.str("jobVersion", version);
-        }
+        Reply::JobWithVersion(record, version) => job_with_version(map, record, version, ctx),
         Reply::JobByCustomId(record) => job::record(map.key("job"), record, Extras::Outcome, ctx),
         Reply::Jobs(records) => jobs(map, records, Extras::StateAndOutcome, ctx),
         Reply::State { id, state } => {
@@ -207,4 +204,9 @@ fn key_record(out: &mut BytesMut, key: &KeyRecord, now: Timestamp) {
         map.str("state", blocker.state.map_or("gone", JobState::as_str));
         map.int("depth", i64::from(blocker.depth));
     }
+}
+
+fn job_with_version(map: &mut MapWriter<'_>, record: &JobRecord, version: &str, ctx: EncodeCtx) {
+    job::record(map.key("job"), record, Extras::StateAndOutcome, ctx);
+    map.str("jobVersion", version);
 }
