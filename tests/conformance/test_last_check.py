@@ -107,17 +107,17 @@ def test_redis_keeps_a_job_that_is_edited_after_its_copy(t, command):
 
 
 @on("onceover")
-def test_a_late_edit_on_a_broker_without_versions_is_saved(t):
+def test_a_broker_without_versions_gets_a_plain_removal(t):
     def hook(command, forward):
-        is_check = command.pop("withVersion", False)
-        response = forward(command)
-        if is_check:
-            edit(t, job)
-        return response
+        command.pop("withVersion", None)
+        fields.update(command)
+        return forward(command)
 
-    job = t.server.add("q", {"v": "first"})
-    change = run_through(t, hook, ["remove", job], code=0).stderr.split()[-1]
-    assert [row["data"] for row in rows(*in_queue(t, "jobs", "--removed", "--change", change))] == [{"v": "late"}]
+    fields = set()
+    job = t.server.add_in_state("q", "failed", data={"v": "first"})
+    error = run_through(t, hook, ["remove", job], code=0).stderr
+    assert ("mayDelete" in fields, "Another client" in error) == (False, False)
+    assert [row["data"] for row in rows(*in_queue(t, "jobs", "--removed", "--change", error.split()[-1]))] == [{"v": "first"}]
 
 
 @on("bunqueue")

@@ -113,7 +113,7 @@ impl Client {
         {
             command["mayDelete"] = json!([version]);
         }
-        let response = if change == JobChange::Remove && version.is_none() && !self.connection.is_http() {
+        let response = if change == JobChange::Remove && self.kind == ServerKind::Bunqueue {
             last_read::remove(self, checkpoint, &checked, &command).await?
         } else {
             self.connection.execute_checked(checkpoint, Command::Tree(&command)).await?

@@ -1,6 +1,6 @@
 //! Reads a job in the same write as a command that can delete it. bunqueue has no conditional commands, but unless it uses PostgreSQL, it
 //! handles the commands that arrive together before it serves another client. The read thus shows what was deleted, even if another
-//! client has edited the job or reused its ID since the last check. An older Onceover broker gets the same read.
+//! client has edited the job or reused its ID since the last check.
 
 use crate::checked::{Checkpoint, outdated};
 use crate::packed::{PackedRecord, pack, record_in};
