@@ -1,9 +1,10 @@
 //! Releases keys, and changes jobs and queues. Each change is checked against a recent read, because only a removal on an Onceover
 //! broker can be conditional.
 
+use crate::bunqueue::last_read;
 use crate::checked::{self, Checkpoint};
 use crate::connection::Command;
-use crate::{Client, ServerKind, last_read, parse};
+use crate::{Client, ServerKind, parse};
 use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal, RowLinks, sleep};
 use serde_json::{Value, json};
 use std::time::Duration;

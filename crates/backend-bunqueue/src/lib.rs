@@ -23,7 +23,6 @@ mod intent;
 mod job;
 mod job_list;
 mod job_scan;
-mod last_read;
 mod link;
 mod links;
 mod listed_options;

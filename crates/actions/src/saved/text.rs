@@ -48,7 +48,7 @@ pub fn receipt_warning(receipt: &Receipt) -> Option<String> {
         let fate = if receipt.saved > 0 && receipt.unsaved == 0 { "removed and saved" } else { "removed" };
         sentences.push(format!(
             "Another client changed {noun} {}{others}, or reused the ID, after the last check. The newer version was {fate}.",
-ids.join(", ")
+            ids.join(", ")
         ));
     }
     if let Some(cause) = &receipt.cause {

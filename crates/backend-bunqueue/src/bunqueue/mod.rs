@@ -5,6 +5,7 @@ pub mod add;
 pub mod background;
 mod former_owner;
 pub mod keys;
+pub mod last_read;
 pub mod limits;
 pub mod live;
 pub mod postgres;

@@ -2,10 +2,10 @@
 //! batch does not keep other clients out, and no read shows that job reliably. A plain add returns it, and it is then removed by its ID.
 
 use super::add::{is_replaceable, may_delete, read_job};
-use super::keys;
 use super::sent_add::SentAdd;
+use super::{keys, last_read};
 use crate::push::push_result;
-use crate::{Client, Push, checked, last_read, parse};
+use crate::{Client, Push, checked, parse};
 use onceover_backend::saved::LateCopy;
 use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind, Job, JobState};
 use serde_json::json;

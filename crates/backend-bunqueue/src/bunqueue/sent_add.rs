@@ -1,9 +1,10 @@
 //! Sends an add, and finds out whether it created a job, because bunqueue responds with only a job ID.
 
 use super::add::{may_delete, read_job};
+use super::last_read;
 use crate::packed::PackedRecord;
 use crate::response::Response;
-use crate::{Client, Push, checked, last_read, parse};
+use crate::{Client, Push, checked, parse};
 use onceover_backend::saved::LateCopy;
 use onceover_backend::{AddRequest, AddResult, Decision, Error, Job, JobState};
 
