@@ -29,6 +29,7 @@ use onceover_engine::model::rows::Snapshot;
 use onceover_engine::time::Timestamp;
 use onceover_keyspace::Change;
 use rusqlite::Connection;
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -55,6 +56,8 @@ pub struct SqliteStore {
     pub(crate) watch: FileWatch,
     pub(crate) file: PathBuf,
     access: Access,
+    /// Whether a failed read has rolled back the open transaction, and with it any staged chunks.
+    is_transaction_lost: Cell<bool>,
     /// The time of the last vacuum step, if there is more space to reclaim.
     last_vacuum_at: Option<Instant>,
     /// The WAL, for syncing durable commits. SQLite takes no locks on this file, so a second handle is safe.
@@ -105,6 +108,7 @@ impl SqliteStore {
             scratch,
             chunks,
             journal,
+            is_transaction_lost: Cell::new(false),
             simulated_time: None,
             add_log_state: None,
             warnings: warnings_before,
@@ -183,9 +187,17 @@ impl SqliteStore {
     }
 
     fn blob(&self, query: &str, job: Generation) -> Result<Option<Payload>, StoreError> {
-        let found = self.conn.prepare_cached(query);
-        let found = found.and_then(|mut statement| blob_of(&self.conn, &mut statement, row_id(job.0)));
-        found.map_err(self.read_error())
+        self.run_read(|| blob_of(&self.conn, &mut self.conn.prepare_cached(query)?, row_id(job.0)))
+    }
+
+    /// Runs a read, which may be part of a turn's transaction.
+    fn run_read<T>(&self, read: impl FnOnce() -> rusqlite::Result<T>) -> Result<T, StoreError> {
+        let had_transaction = !self.conn.is_autocommit();
+        let result = read();
+        if had_transaction && self.conn.is_autocommit() {
+            self.is_transaction_lost.set(true);
+        }
+        result.map_err(self.read_error())
     }
 
     fn read_error(&self) -> impl Fn(rusqlite::Error) -> StoreError {
@@ -206,6 +218,7 @@ impl Storage for SqliteStore {
     /// Reads and decodes rows on a separate thread while `take` processes earlier batches.
     fn load_batches(&mut self, take: &mut dyn FnMut(Snapshot)) -> Result<LoadOutcome, StoreError> {
         self.rollback()?;
+        self.is_transaction_lost.set(false);
         let SqliteStore { conn, file, chunks, .. } = self;
         let faults = thread::scope(|scope| {
             let (batches, read) = mpsc::sync_channel(QUEUED_BATCHES_MAX);
@@ -227,6 +240,10 @@ impl Storage for SqliteStore {
     }
 
     fn commit_rows(&mut self, durable: bool, rows: &mut RowSource<'_>) -> Result<(), StoreError> {
+        if self.is_transaction_lost.take() {
+            let cause = std::io::Error::other("a failed read has rolled back the transaction");
+            return Err(StoreError::from_io("write to", &self.file, cause));
+        }
         self.begin_write(|conn| run(conn, BEGIN))?;
         let SqliteStore { conn, checkpoints, file, wal, scratch, chunks, add_log_state, .. } = self;
         let failed = |cause| StoreError::from_sqlite("write to", file, cause);
@@ -304,8 +321,8 @@ impl Storage for SqliteStore {
         blobs: &[(BlobKind, Generation)],
         take: &mut dyn FnMut(Option<Payload>) -> bool,
     ) -> Result<(), StoreError> {
-        let mut all = || {
-            let reading = self.conn.unchecked_transaction()?;
+        self.run_read(|| {
+            let reading = if self.conn.is_autocommit() { Some(self.conn.unchecked_transaction()?) } else { None };
             let (mut payload, mut result) = (self.conn.prepare_cached(PAYLOAD)?, self.conn.prepare_cached(RESULT)?);
             for (what, job) in blobs {
                 let statement = match what {
@@ -316,9 +333,8 @@ impl Storage for SqliteStore {
                     break;
                 }
             }
-            reading.commit()
-        };
-        all().map_err(self.read_error())
+            reading.map_or(Ok(()), rusqlite::Transaction::commit)
+        })
     }
 
     fn save_add_log(&mut self, change: &AddLogChange<'_>) -> Result<(), StoreError> {

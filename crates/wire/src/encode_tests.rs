@@ -7,7 +7,7 @@ use bytes::BytesMut;
 use onceover_engine::api::event::{Event, EventKind};
 use onceover_engine::api::rejection::Rejection;
 use onceover_engine::api::reply::{Added, DlqStats, JobCounts, KeyRecord, Reply, Totals, WorkerRecord};
-use onceover_engine::model::ids::JobId;
+use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::model::job::{Blob, LogLine};
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::model::settings::{DlqConfig, StallConfig};
@@ -264,11 +264,17 @@ fn events_have_their_shapes() {
         (EventKind::Completed { result: None }, json!({"eventType": "completed"})),
         (EventKind::Completed { result: Some(vec![0xc0].into()) }, json!({"eventType": "completed", "data": null})),
         (
-            EventKind::Failed { error: Some("boom".to_owned()), data: data(), terminal: Some(false) },
+            EventKind::Failed {
+                generation: Generation(1),
+                error: Some("boom".to_owned()),
+                data: data(),
+                terminal: Some(false),
+            },
             json!({"eventType": "failed", "error": "boom", "data": {"a": 1}, "terminal": false}),
         ),
         (
             EventKind::Failed {
+                generation: Generation(1),
                 error: Some("Lock expired (max stalls reached)".to_owned()),
                 data: None,
                 terminal: None,

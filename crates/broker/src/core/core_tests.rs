@@ -3,6 +3,7 @@
 use super::*;
 use crate::CoreView;
 use crate::common::client::Client;
+use crate::common::error::BrokerDown;
 use crate::common::limits::{TURN_JOBS_MAX, TURN_RESPONSE_BYTES_MAX};
 use crate::core::message::{CoreRequest, Frame, Frames, RejectedFrame};
 use crate::outbox::{OutputSize, ReplyReceiver, ReplySender};

@@ -31,14 +31,13 @@ mod view;
 
 use self::busy::Busy;
 use crate::common::clock::ClockOffset;
-use crate::common::error::{BrokerDown, CoreError};
+use crate::common::error::CoreError;
 use crate::common::explainer::Explainer;
 use crate::core::batch::Batches;
 use crate::core::message::{CallResponse, Message, View};
 
 use crate::add_log::saved_add_log::AddLogSaver;
 use crate::add_log::{AddLog, AddSource, LoggedAdd};
-use crate::core::payloads::{load_or_reject, load_reply_payloads};
 use crate::core::publish::Publisher;
 use crate::core::restore::restored;
 use crate::core::rule_cache::RuleCache;
@@ -167,6 +166,7 @@ impl<S: Storage> Core<S> {
         turn.end.changed |= self.engine.has_changes() || !turn.adds.is_empty();
         turn.end.ran_chunk |= turn.did_bulk_work();
         let has_changes = self.engine.has_changes();
+        self.load_payloads(&mut turn, outbox);
         let committed = match turn.failed.take() {
             Some(error) => Err(error),
             None if turn.may_write == Some(true) => {
@@ -403,11 +403,10 @@ impl<S: Storage> Core<S> {
 
     /// Sends responses and events, and updates the add log and history. Called after the commit.
     fn finish(&mut self, now: Timestamp, turn: &mut Turn, outbox: &mut Outbox) {
-        let Core { storage, engine, .. } = self;
-        for conn in outbox.release_filled(|out| load_or_reject(out, storage, engine)) {
+        for conn in outbox.release() {
             tracing::warn!(conn = conn.0, "connection closed: the client is not reading its responses");
         }
-        self.publisher.release(now, &self.engine, &self.storage, &turn.latency_samples);
+        self.publisher.release(now, &self.engine, &turn.latency_samples);
         self.last_minute.remove_queues(now, &turn.effects);
         self.record_adds(now, turn);
         self.respond_to_calls(turn);
@@ -419,10 +418,6 @@ impl<S: Storage> Core<S> {
     fn respond_to_calls(&mut self, turn: &mut Turn) {
         for (call, reply) in turn.responses.drain(..) {
             let Some(response) = self.calls.remove(&call) else { continue };
-            let reply = reply.and_then(|mut reply| {
-                let filled = load_reply_payloads(&mut reply, &self.storage);
-                filled.map(|()| reply).map_err(|error| BrokerDown::Storage { message: error.to_string() })
-            });
             let add_seq = turn.logged.iter().find(|(of, _)| *of == call).map(|(_, seq)| *seq);
             // The caller may have stopped waiting. Its command has taken effect anyway.
             let decided = turn.http.remove(&call).unwrap_or_default();

@@ -1,7 +1,9 @@
-//! Loads payloads and results from disk just before they are sent.
+//! Loads the payloads and results that a turn sends from disk.
 
-use crate::outbox::Outgoing;
-use onceover_engine::Engine;
+use super::Core;
+use crate::common::error::BrokerDown;
+use crate::core::turn::Turn;
+use crate::outbox::{Outbox, Outgoing};
 use onceover_engine::api::event::{Event, EventKind};
 use onceover_engine::api::rejection::Rejection;
 use onceover_engine::api::reply::{FlowReply, JobRecord, Reply};
@@ -11,9 +13,24 @@ use onceover_engine::model::limits::RESPONSE_BYTES_MAX;
 use onceover_store::{BlobKind, Storage, StoreError};
 use std::sync::Arc;
 
+impl<S: Storage> Core<S> {
+    /// Completes the turn's output. Call this before the commit, which can delete or edit a job that an earlier command has read.
+    pub(super) fn load_payloads(&mut self, turn: &mut Turn, outbox: &mut Outbox) {
+        outbox.fill(|out| load_or_reject(out, &self.storage));
+        self.publisher.load_payloads(&self.storage);
+        for (_, response) in &mut turn.responses {
+            if let Ok(reply) = response
+                && let Err(error) = load_reply_payloads(reply, &self.storage)
+            {
+                *response = Err(BrokerDown::Storage { message: error.to_string() });
+            }
+        }
+    }
+}
+
 /// Loads the on-disk parts of `out`. If that fails, replaces a reply with an error.
-pub fn load_or_reject(out: &mut Outgoing, storage: &dyn Storage, engine: &Engine) {
-    if let Err(reason) = load_payloads(out, storage, engine) {
+fn load_or_reject(out: &mut Outgoing, storage: &dyn Storage) {
+    if let Err(reason) = load_outgoing(out, storage) {
         let text = match &reason {
             LoadError::TooLong => reason.to_string(),
             LoadError::Storage(error) => {
@@ -27,10 +44,10 @@ pub fn load_or_reject(out: &mut Outgoing, storage: &dyn Storage, engine: &Engine
     }
 }
 
-fn load_payloads(out: &mut Outgoing, storage: &dyn Storage, engine: &Engine) -> Result<(), LoadError> {
+fn load_outgoing(out: &mut Outgoing, storage: &dyn Storage) -> Result<(), LoadError> {
     match out {
         Outgoing::Reply { reply, .. } => load_reply_payloads(reply, storage),
-        Outgoing::Event(event) => Ok(load_event(event, storage, engine)?),
+        Outgoing::Event(event) => Ok(load_event(event, storage)?),
         Outgoing::Metrics { .. } => Ok(()),
         Outgoing::Error { .. }
         | Outgoing::Hello { .. }
@@ -44,7 +61,7 @@ fn load_payloads(out: &mut Outgoing, storage: &dyn Storage, engine: &Engine) -> 
 ///
 /// # Errors
 /// The database cannot be read, or a job list exceeds the maximum response size.
-pub fn load_reply_payloads(reply: &mut Reply, storage: &dyn Storage) -> Result<(), LoadError> {
+fn load_reply_payloads(reply: &mut Reply, storage: &dyn Storage) -> Result<(), LoadError> {
     match reply {
         Reply::Pulled { job: Some(job), .. } => Ok(load_record(&mut job.record, storage)?),
         Reply::PulledBulk { jobs, .. } => load_records(jobs.iter_mut().map(|job| &mut job.record), storage),
@@ -108,7 +125,7 @@ pub fn load_reply_payloads(reply: &mut Reply, storage: &dyn Storage) -> Result<(
 
 /// Why a response's payloads could not be loaded.
 #[derive(Debug, thiserror::Error)]
-pub enum LoadError {
+enum LoadError {
     /// The database cannot be read.
     #[error(transparent)]
     Storage(#[from] StoreError),
@@ -163,13 +180,9 @@ fn load_record(record: &mut JobRecord, storage: &dyn Storage) -> Result<(), Stor
 ///
 /// # Errors
 /// The database cannot be read.
-pub fn load_event(event: &mut Arc<Event>, storage: &dyn Storage, engine: &Engine) -> Result<(), StoreError> {
-    if !matches!(event.kind, EventKind::Failed { data: Some(Blob::OnDisk), .. }) {
-        return Ok(());
-    }
-    // A deleted job no longer has a payload.
-    let job = event.job.as_ref().and_then(|id| engine.job_by_id(id)).map(|job| job.generation);
-    let bytes = job.map_or(Ok(None), |job| storage.payload(job))?;
+pub fn load_event(event: &mut Arc<Event>, storage: &dyn Storage) -> Result<(), StoreError> {
+    let EventKind::Failed { generation, data: Some(Blob::OnDisk), .. } = event.kind else { return Ok(()) };
+    let bytes = storage.payload(generation)?;
     if let EventKind::Failed { data, .. } = &mut Arc::make_mut(event).kind {
         *data = bytes.map(Blob::InMemory);
     }

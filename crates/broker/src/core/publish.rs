@@ -81,14 +81,19 @@ impl Publisher {
         }
     }
 
+    pub(crate) fn load_payloads(&mut self, storage: &dyn Storage) {
+        for event in &mut self.webhook_events {
+            // A call without its payload is better than no call.
+            if let Err(error) = load_event(event, storage) {
+                tracing::error!(%error, "cannot read a payload");
+            }
+        }
+    }
+
     /// Publishes everything that the committed turn has queued.
-    pub(crate) fn release(&mut self, now: Timestamp, engine: &Engine, storage: &dyn Storage, timed: &[LatencySample]) {
+    pub(crate) fn release(&mut self, now: Timestamp, engine: &Engine, timed: &[LatencySample]) {
         if let Some(dispatcher) = &mut self.dispatcher {
-            for mut event in self.webhook_events.drain(..) {
-                // A call without its payload is better than no call.
-                if let Err(error) = load_event(&mut event, storage, engine) {
-                    tracing::error!(%error, "cannot read a payload");
-                }
+            for event in self.webhook_events.drain(..) {
                 dispatcher.call(&event);
             }
             dispatcher.sync_webhooks(engine);

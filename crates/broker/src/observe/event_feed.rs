@@ -97,8 +97,8 @@ impl EventFeed {
 pub(crate) fn without_data(event: &Event) -> Event {
     let kind = match &event.kind {
         EventKind::Completed { .. } => EventKind::Completed { result: None },
-        EventKind::Failed { error, data: _, terminal } => {
-            EventKind::Failed { error: error.clone(), data: None, terminal: *terminal }
+        EventKind::Failed { generation, error, data: _, terminal } => {
+            EventKind::Failed { generation: *generation, error: error.clone(), data: None, terminal: *terminal }
         }
         other => other.clone(),
     };

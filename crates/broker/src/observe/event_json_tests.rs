@@ -1,7 +1,7 @@
 //! Tests of event names and fields.
 
 use super::*;
-use onceover_engine::model::ids::JobId;
+use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::time::{Millis, Timestamp};
 
 #[test]
@@ -14,7 +14,8 @@ fn events_of_jobs_carry_no_data() {
     let members = |more: &str| format!(r#"{{"jobId":"j"{more},"queue":"q","timestamp":5}}"#);
     assert_eq!(render(EventKind::Completed { result: Some(vec![1].into()) }), ("job:completed", members("")));
     assert_eq!(render(EventKind::Pulled), ("job:active", members("")));
-    let failed = EventKind::Failed { error: Some("e".to_owned()), data: None, terminal: None };
+    let failed =
+        EventKind::Failed { generation: Generation(1), error: Some("e".to_owned()), data: None, terminal: None };
     assert_eq!(render(failed).1, r#"{"error":"e","jobId":"j","queue":"q","timestamp":5}"#);
     assert_eq!(
         render(EventKind::Delayed { delay: Millis(7) }).1,

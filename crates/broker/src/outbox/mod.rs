@@ -282,28 +282,34 @@ impl Outbox {
         }
     }
 
-    /// Sends all held output. Returns the connections that were closed because they are not reading.
-    pub fn release(&mut self) -> Vec<ConnId> {
-        self.release_filled(|_| {})
-    }
-
-    /// Works like `release`, but calls `fill` on each message just before sending it. The added bytes count toward the limits.
-    pub fn release_filled(&mut self, mut fill: impl FnMut(&mut Outgoing)) -> Vec<ConnId> {
-        let mut cut = Vec::new();
-        self.turn_bytes = 0;
-        for conn in std::mem::take(&mut self.touched) {
-            let Some(queued) = self.channels.get_mut(&conn) else { continue };
-            let mut batch = queued.clear();
+    /// Calls `fill` on each held message. The added bytes count toward the limits.
+    pub fn fill(&mut self, mut fill: impl FnMut(&mut Outgoing)) {
+        for conn in &self.touched {
+            let Some(queued) = self.channels.get_mut(conn) else { continue };
             let mut filled = OutputSize::default();
-            let fits = batch.iter_mut().enumerate().all(|(at, out)| {
+            let fits = queued.batch.iter_mut().enumerate().all(|(at, out)| {
                 fill(out);
                 filled.add(out);
                 at == 0 || filled.bytes <= UNSENT_BYTES_MAX
             });
+            queued.bytes = filled.bytes;
+            queued.event_bytes = filled.event_bytes;
             if !fits {
                 queued.sender.backlog.close(CloseReason::Slow);
+                queued.clear();
             }
-            if queued.is_closed() || (!batch.is_empty() && !queued.sender.send(batch, filled)) {
+        }
+    }
+
+    /// Sends all held output. Returns the connections that were closed because they are not reading.
+    pub fn release(&mut self) -> Vec<ConnId> {
+        let mut cut = Vec::new();
+        self.turn_bytes = 0;
+        for conn in std::mem::take(&mut self.touched) {
+            let Some(queued) = self.channels.get_mut(&conn) else { continue };
+            let size = OutputSize { bytes: queued.bytes, event_bytes: queued.event_bytes };
+            let batch = queued.clear();
+            if queued.is_closed() || (!batch.is_empty() && !queued.sender.send(batch, size)) {
                 cut.push(conn);
             }
         }

@@ -1,7 +1,7 @@
 //! Tests of the exact body bytes, and of a signature that was computed with OpenSSL.
 
 use super::*;
-use onceover_engine::model::ids::JobId;
+use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::time::Timestamp;
 
 fn event(kind: EventKind) -> Event {
@@ -18,7 +18,12 @@ fn body(kind: EventKind) -> String {
 fn bodies() {
     let start = |event| format!(r#"{{"event":"{event}","timestamp":1700000000000,"jobId":"j","queue":"q""#);
     let payload = || Some(Blob::InMemory(vec![0x81, 0xa1, b'a', 0x01].into()));
-    let failed = EventKind::Failed { error: Some("no \"luck\"".to_owned()), data: payload(), terminal: Some(true) };
+    let failed = EventKind::Failed {
+        generation: Generation(1),
+        error: Some("no \"luck\"".to_owned()),
+        data: payload(),
+        terminal: Some(true),
+    };
     let table = [
         (EventKind::Pushed, start("job.pushed") + "}"),
         (EventKind::Pulled, start("job.started") + "}"),

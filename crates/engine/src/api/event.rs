@@ -1,6 +1,6 @@
 //! Events for subscribers (docs/protocol.md, "Events"). An event reports a change that has already been committed.
 
-use crate::model::ids::JobId;
+use crate::model::ids::{Generation, JobId};
 use crate::model::job::Blob;
 use crate::model::job_spec::Payload;
 use crate::model::job_state::JobState;
@@ -40,6 +40,8 @@ pub enum EventKind {
     },
     /// An attempt failed.
     Failed {
+        /// Locates a payload that is on disk, even if the failure removes the job.
+        generation: Generation,
         error: Option<String>,
         /// The job's payload. Omitted for a lost lock.
         data: Option<Blob>,

@@ -187,7 +187,7 @@ impl Engine {
         let (id, queue, attempts) = (job.id.clone(), job.queue, job.attempts);
         let terminal = unrecoverable || attempts >= job.spec.max_attempts;
         let data = Some(job.data.clone());
-        let failed = EventKind::Failed { error: error.clone(), data, terminal: Some(terminal) };
+        let failed = EventKind::Failed { generation, error: error.clone(), data, terminal: Some(terminal) };
         self.emit(effects, queue, Some(&id), now, failed);
         if terminal {
             let (reason, freed) = match reason {

@@ -80,7 +80,12 @@ impl Engine {
     fn fail_parent(&mut self, generation: Generation, error: String, now: Timestamp, effects: &mut Effects) {
         let job = self.job(generation);
         let (id, queue, remove) = (job.id.clone(), job.queue, job.spec.remove_on_fail);
-        let kind = EventKind::Failed { error: Some(error.clone()), data: Some(job.data.clone()), terminal: Some(true) };
+        let kind = EventKind::Failed {
+            generation,
+            error: Some(error.clone()),
+            data: Some(job.data.clone()),
+            terminal: Some(true),
+        };
         self.emit(effects, queue, Some(&id), now, kind);
         let (reason, freed) = (FailureReason::Unknown, FreedBy::Failed);
         self.fail_permanently(generation, now, FinalFailure { reason, error: Some(error), freed, remove }, effects);

@@ -151,7 +151,7 @@ impl Engine {
             };
             let detail = Some((stalls, true));
             self.emit(effects, queue, Some(&id), now, EventKind::Stalled { detail });
-            let failed = EventKind::Failed { error: Some(text.to_owned()), data: None, terminal: None };
+            let failed = EventKind::Failed { generation, error: Some(text.to_owned()), data: None, terminal: None };
             self.emit(effects, queue, Some(&id), now, failed);
             let failure = FinalFailure { reason, error: Some(text.to_owned()), freed: FreedBy::Stalled, remove: false };
             self.fail_permanently(generation, now, failure, effects);

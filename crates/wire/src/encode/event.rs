@@ -93,7 +93,7 @@ fn details(body: &mut MapWriter<'_>, kind: &EventKind) {
                 body.raw("data", result);
             }
         }
-        EventKind::Failed { error, data, terminal } => {
+        EventKind::Failed { error, data, terminal, .. } => {
             if let Some(error) = error {
                 body.str("error", error);
             }
