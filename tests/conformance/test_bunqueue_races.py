@@ -203,6 +203,21 @@ def test_an_owner_with_a_late_dependent_is_kept(t):
     assert (payloads(t), saved(t)) == (["first", "ours"], [])
 
 
+@pytest.mark.parametrize("front_end", ["ui", "mcp"])
+def test_a_partial_replace_is_not_reported_as_a_success(t, front_end):
+    first = replace(t, "first")
+    t.proxy.on_request = lambda chunk: b"PUSHB" in chunk and t.server.add("other", dependsOn=[first])
+    if front_end == "ui":
+        t.connect(allow_changes=True)
+        result = t.rpc("sendAdd", **t.draft(first))
+        is_success, message = result["ok"], result["message"]
+    else:
+        with t.mcp("--allow-changes") as mcp:
+            is_success, message = mcp.call("replay_add", queue="q", id=first)
+    assert not is_success
+    contains(message, "is still in the queue")
+
+
 @pytest.mark.parametrize("key", ["k", None])
 def test_a_late_job_with_the_same_id_is_kept(t, key):
     code, _, _ = confirm_with_race(t, [*ADD, "--job-id", "same"], lambda: t.server.add("q", {"v": "late"}, key=key, jobId="same", timestamp=1))

@@ -166,3 +166,28 @@ def test_a_replace_keeps_a_job_that_reuses_the_id_of_the_former_owner(t, options
 def test_a_replace_removes_a_late_owner_with_a_custom_id(t):
     code, _, _ = confirm_with_race(t, ADD, lambda: reuse_id(t, "delayed", key="k"))
     assert (code, payloads(t), saved(t)) == (0, ["ours"], [("same", {"v": "late"})])
+
+
+@on("bunqueue")
+def test_a_replace_does_not_release_the_key_of_a_job_that_reused_the_id_during_a_wait(t):
+    def finish_and_reuse():
+        t.server.complete("q", "same")
+        reuse_id(t, "delayed", key="other")
+
+    t.server.add_in_state("q", "active", jobId="same", key="k")
+    run_through(t, refuse_once("RemoveJobDeduplicationKey", finish_and_reuse), ADD, code=0)
+    assert (t.server.owner("q", "other"), payloads(t)) == ("same", ["late", "ours"])
+
+
+@on("bunqueue")
+@pytest.mark.parametrize("response", [RATE_LIMITED, {"ok": False, "error": "Job not found"}], ids=["refused", "too_late"])
+def test_the_result_names_a_job_whose_last_read_failed(t, response):
+    def hook(command, forward):
+        sent.append(command["cmd"])
+        return response if len(sent) == last_read else forward(command)
+
+    sent = []
+    last_read = None
+    assert "could not read" not in run_through(t, hook, ["remove", reuse_id(t, "delayed")], code=0).stderr
+    last_read = len(sent) + sent.index("Cancel")
+    contains(run_through(t, hook, ["remove", reuse_id(t, "delayed")], code=0).stderr, "could not read job `same`")

@@ -231,7 +231,36 @@ def test_copies_belong_to_one_server_and_database(t):
         contains(run(*replay, code=3).stderr, "--same-server")
         assert other("DBSIZE") == 0
         run(*replay, "--same-server")
-        contains(run("jobs", t.address, "--removed", "--erase", "--yes").stderr, "1 saved job from an unverified server")
+        erase = ["jobs", t.address, "--removed", "--erase", "--yes"]
+        contains(run(*erase, code=3).stderr, "1 saved job from an unverified server", "--same-server")
+        assert rows(*erase, "--same-server") == [{"erased": 1}]
+
+
+@on("bullmq")
+def test_erasing_keeps_a_copy_that_is_saved_after_the_preview(t):
+    def remove():
+        return rows(*in_queue(t, "remove", t.server.add("q"), "--yes"))[0]["id"]
+
+    remove()
+    prompt = Prompt("jobs", t.address, "--removed", "--erase")
+    later = remove()
+    assert (prompt.confirm()[0], [row["id"] for row in copies(t.address)]) == (0, [later])
+    t.connect()
+    plan = t.rpc("erasePreview")["plan"]
+    later = remove()
+    t.change("eraseSavedJobs", plan=plan)
+    assert [row["id"] for row in copies(t.address)] == [later]
+
+
+@on("bullmq", "onceover")
+def test_a_removal_updates_the_count_of_held_keys(t):
+    jobs = [t.server.add("q", key=f"k{n}") for n in range(3)]
+    t.connect(allow_changes=True)
+    t.queue_row()
+    t.change("bulkJobs", action="remove", jobs={"by": "ids", "ids": [t.id(jobs[0])]})
+    assert t.rpc("queues")["rows"][0]["keys"] == 2
+    t.change("cleanQueue", queue="q", state="waiting", olderThanMs=0)
+    assert sum(row["keys"] for row in t.rpc("queues")["rows"]) == 0
 
 
 @on("bunqueue")

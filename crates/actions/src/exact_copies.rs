@@ -3,7 +3,7 @@
 use crate::patterns::copies::QUEUED;
 use crate::patterns::ids::ANY;
 use onceover_backend::{
-    Backend, BoxFuture, Error, ErrorKind, Guarded, Job, JobAction, JobChange, JobState, JobsQuery, Result,
+    Backend, BoxFuture, Error, ErrorKind, Guarded, Job, JobAction, JobChange, JobState, JobsQuery, Omission, Result,
     budget::BATCH_SIZE,
 };
 use onceover_views::text::content::incomplete_note;
@@ -91,7 +91,13 @@ struct Listing {
 
 async fn read_queue(backend: &dyn Backend, queue: &str) -> Result<Listing> {
     let states = [&QUEUED[..], &[JobState::WaitingChildren]].concat();
-    let query = JobsQuery { queue: Some(queue.to_owned()), states, with_options: true, ..JobsQuery::default() };
+    let query = JobsQuery {
+        queue: Some(queue.to_owned()),
+        states,
+        with_options: true,
+        is_for_change: true,
+        ..JobsQuery::default()
+    };
     let mut pages = backend.jobs(query);
     let mut jobs = Vec::new();
     let mut page_starts = HashSet::new();
@@ -105,11 +111,15 @@ async fn read_queue(backend: &dyn Backend, queue: &str) -> Result<Listing> {
             jobs.push(job.truncated(EXCERPT_BYTES));
         }
     }
-    if let Some(reasons) = incomplete_note(&pages.omissions(), "job") {
+    let omissions = pages.omissions();
+    if let Some(reasons) = incomplete_note(&omissions, "job") {
+        if omissions.iter().all(Omission::allows_change) {
+            return Ok(Listing { jobs, gaps: page_starts, inexact });
+        }
         let message = format!("{reasons} Nothing was changed, because --copies needs the complete list.");
         return Err(Error::new(ErrorKind::Other, message));
     }
-    // Pages are read by offset, so a worker that takes a job makes the next page skip one.
+    // A worker may have taken a different job that was between two pages.
     for state in QUEUED {
         let Some(first) = jobs.iter().find(|job| job.state == state) else { continue };
         let current = backend.job(&first.queue.to_string(), &first.id).await?;

@@ -84,6 +84,9 @@ pub(crate) struct JobsArgs {
     /// With --erase, do not prompt for confirmation
     #[arg(long, requires = "erase")]
     yes: bool,
+    /// With --erase and --yes, erase copies although the server has restarted or cannot be identified
+    #[arg(long, requires = "erase")]
+    same_server: bool,
     /// Show one job with its payload, runs, errors and logs. Requires --queue
     #[arg(long, requires = "queue")]
     id: Option<String>,
@@ -231,6 +234,7 @@ impl JobsArgs {
                 queue: self.queue.clone(),
                 id: self.id.clone(),
                 change: self.change.clone(),
+                same_server: self.same_server,
                 yes: self.yes,
                 json,
                 ..SavedOptions::default()

@@ -9,7 +9,7 @@
 use crate::cache::{ListId, ListStart, Row};
 use crate::{Client, listed_options, parse};
 use onceover_backend::budget::PageSize;
-use onceover_backend::{Error, JobState};
+use onceover_backend::{Error, ErrorKind, JobState, ListCursor, Omission};
 use serde_json::{Value, json};
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -29,9 +29,10 @@ const COUNTS_MAX_AGE: Duration = Duration::from_secs(10);
 pub struct JobList {
     client: Client,
     id: ListId,
-    offset: u64,
+    cursor: ListCursor,
     size: PageSize,
-    is_at_end: bool,
+    /// Pages of one job save downloads of large jobs, but cannot overlap.
+    page_rows_min: u64,
     uses_cache: bool,
     with_options: bool,
     /// Whether the cache has been checked for this list.
@@ -63,9 +64,9 @@ impl JobList {
         JobList {
             client,
             id: ListId::new(queue, state),
-            offset: 0,
+            cursor: ListCursor::default(),
             size: PageSize::new(PAGE_ROWS_MAX),
-            is_at_end: false,
+            page_rows_min: 1,
             uses_cache,
             with_options: false,
             has_started: false,
@@ -74,6 +75,11 @@ impl JobList {
             unstored: Vec::new(),
             has_large_rows: false,
         }
+    }
+
+    /// Starts a list that a change relies on. It downloads every job, and checks for gaps even between large jobs.
+    pub fn for_change(client: Client, queue: String, state: JobState) -> JobList {
+        JobList { page_rows_min: 2, ..JobList::new(client, queue, state, false) }
     }
 
     /// Chooses the end to start from. Both servers sort a list by the time of the add.
@@ -87,8 +93,25 @@ impl JobList {
         self.uses_cache = false;
     }
 
+    pub fn state(&self) -> JobState {
+        self.id.state
+    }
+
     pub fn is_at_end(&self) -> bool {
-        self.is_at_end
+        self.cursor.is_at_end()
+    }
+
+    pub fn omission(&self) -> Option<Omission> {
+        self.cursor.omission(parse::queue(&self.id.queue))
+    }
+
+    /// Fails if the list may have missed a job.
+    pub fn require_no_gaps(&self) -> Result<(), Error> {
+        if self.cursor.may_have_gaps() {
+            let message = format!("The jobs of {} change faster than they can be read. Try again.", self.id.queue);
+            return Err(Error::new(ErrorKind::Other, message));
+        }
+        Ok(())
     }
 
     /// Returns the next rows. After an error, the next call continues at the same position.
@@ -101,7 +124,6 @@ impl JobList {
             Some(rows) => rows,
             None => self.download().await?,
         };
-        self.offset += rows.len() as u64;
         if self.uses_cache {
             self.update_cache(&rows);
         }
@@ -151,8 +173,8 @@ impl JobList {
             self.cached.unchecked.pop_front();
         }
         let Some(last) = self.cached.run.len().checked_sub(1) else { return Ok(None) };
-        if self.offset as usize + last >= self.cached.unchanged_rows {
-            let request = page_request(&self.id, self.offset + last as u64, 1);
+        if self.cursor.position() + last >= self.cached.unchanged_rows {
+            let request = page_request(&self.id, (self.cursor.position() + last) as u64, 1);
             let found = parse::listed_jobs(&self.client.connection.query(request).await?, Row::new)?.pop().flatten();
             let Some(found) = found.filter(|found| found.job.id == self.cached.run[last].job.id) else {
                 self.cached.is_behind = true;
@@ -162,11 +184,17 @@ impl JobList {
             self.cached.run[last] = found;
         }
         self.has_large_rows = true;
+        let identities: Vec<Identity> =
+            self.cached.run.iter().map(|row| (row.job.id.clone(), row.job.added_at)).collect();
+        self.cursor.skip(&identities);
         Ok(Some(std::mem::take(&mut self.cached.run)))
     }
 
     async fn download(&mut self) -> Result<Vec<Row>, Error> {
-        let request = |limit| page_request(&self.id, self.offset, limit);
+        let request = |limit: u64| {
+            let limit = limit.max(self.page_rows_min);
+            page_request(&self.id, self.cursor.offset(limit as usize) as u64, limit)
+        };
         let page = self.client.connection.query_page(&mut self.size, request).await?;
         let listed = parse::listed_jobs(&page.response, |record| {
             let mut row = Row::new(record)?;
@@ -175,9 +203,10 @@ impl JobList {
             }
             Some(row)
         })?;
-        self.is_at_end = (listed.len() as u64) < page.limit;
-        self.offset += listed.iter().filter(|row| row.is_none()).count() as u64;
-        let rows: Vec<Row> = listed.into_iter().flatten().collect();
+        let identities = identities(&page.response)?;
+        let limit = page.limit.max(self.page_rows_min) as usize;
+        let rows: Vec<Row> = self.cursor.unseen(&identities, limit, listed).into_iter().flatten().collect();
+        self.cursor.advance(&identities, limit);
         self.has_large_rows |= page.was_retried;
         let is_downloaded = |cached: &Row| rows.iter().any(|row| row.job.id == cached.job.id);
         if let Some(reached) = self.cached.run.iter().rposition(is_downloaded) {
@@ -206,16 +235,24 @@ impl JobList {
                 }
             }
             let mut list = ListStart { confirmed: self.start.ids.len(), ..self.start.clone() };
-            if !self.is_at_end {
+            if !self.is_at_end() {
                 // The caller may stop here. What the previous pass found further on can still serve the next one.
                 let ahead = self.cached.run.iter().map(|row| &row.job.id).chain(&self.cached.unchecked);
                 list.ids.extend(ahead.take(CACHED_ROWS_MAX - list.confirmed).cloned());
             }
             cache.set_list(&self.id, list);
-        } else if self.offset > 0 {
-            cache.set_small_rows(&self.id, self.offset);
+        } else if self.cursor.position() > 0 {
+            cache.set_small_rows(&self.id, self.cursor.position() as u64);
         }
     }
+}
+
+/// A job's ID and the time of its add.
+type Identity = (String, Option<i64>);
+
+/// Returns the values by which a [`ListCursor`] recognizes the jobs of a page.
+pub(crate) fn identities(response: &Value) -> Result<Vec<Identity>, Error> {
+    parse::rows(&response["jobs"], |job| Some((parse::string(&job["id"])?, parse::timestamp(&job["createdAt"]))))
 }
 
 pub(crate) fn request(queue: &str, state: JobState, offset: u64, limit: u64) -> Value {

@@ -22,7 +22,6 @@ mod identity;
 mod intent;
 mod job;
 mod job_list;
-mod job_scan;
 mod link;
 mod links;
 mod listed_options;

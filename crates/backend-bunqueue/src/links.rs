@@ -1,8 +1,6 @@
 //! Finds the links of jobs. A job's record does not name the jobs that depend on it, so those are found among the waiting parents.
 
-use crate::job_scan::JobScan;
-use crate::{Client, ServerKind, parse, replay};
-use onceover_backend::budget::PageSize;
+use crate::{Client, JobList, Row, ServerKind, replay};
 use onceover_backend::{
     Consequence, Error, FAILED_NOT_EDITABLE, Job, JobAction, JobChange, JobLinks, JobState, WaitingParent,
 };
@@ -15,7 +13,6 @@ use std::time::{Duration, Instant};
 /// The number of waiting parents whose dependencies are read. The children of further parents are found by their `parentId` when
 /// they are removed.
 const PARENTS_MAX: u64 = 2_000;
-const PAGE_ROWS_MAX: u64 = 50;
 /// Bounds the search for the jobs that keep a completed job from being cleaned.
 const READER_PAGES_MAX: usize = 1_000;
 /// A search that took more requests than this is reused for [`SEARCH_MAX_AGE`], because an open job is checked on every refresh.
@@ -171,7 +168,7 @@ impl Client {
         Ok(links)
     }
 
-    /// Returns the jobs that can make `Clean` keep a dependency, by its ID. Returns `None` if there are too many to read.
+    /// Returns the jobs that can make `Clean` keep a dependency, by its ID. Returns `None` if they cannot all be read.
     pub(crate) async fn result_readers(&self) -> Result<Option<Arc<Awaited>>, Error> {
         use JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
         let slot = || self.links.result_readers.lock();
@@ -188,14 +185,17 @@ impl Client {
         let mut pages = 0;
         for queue in self.queue_names(None).await? {
             for state in states {
-                let mut scan = JobScan::new(&queue.name, *state);
-                while !scan.is_at_end && pages < READER_PAGES_MAX {
-                    for job in scan.next(self).await? {
+                let mut scan = JobList::for_change(self.clone(), queue.name.clone(), *state);
+                while !scan.is_at_end() && pages < READER_PAGES_MAX {
+                    for Row { job, .. } in scan.next().await? {
                         for dependency in job.links.depends_on {
                             readers.entry(dependency).or_default().push(job.id.clone());
                         }
                     }
-                    pages += usize::from(!scan.is_at_end);
+                    pages += usize::from(!scan.is_at_end());
+                    if scan.omission().is_some() {
+                        return Ok(None);
+                    }
                 }
             }
         }
@@ -215,24 +215,25 @@ impl Client {
         if let Some((awaited, _)) = cached {
             return Ok(awaited);
         }
-        let (queues, state) = (self.queue_names(None).await?, JobState::WaitingChildren.as_str());
+        let queues = self.queue_names(None).await?;
+        let state = JobState::WaitingChildren;
         let mut awaited = Awaited::new();
         let mut requests = queues.len();
-        let mut parents_left = PARENTS_MAX;
+        let mut parents = 0;
         for queue in queues {
-            let parents = self.job_counts(&queue.name).await?[state].as_u64().unwrap_or(0).min(parents_left);
-            let (mut offset, mut size) = (0, PageSize::new(PAGE_ROWS_MAX));
-            while offset < parents {
-                let request = |limit| json!({ "cmd": "GetJobs", "queue": queue.name, "state": state, "offset": offset, "limit": limit });
-                let page = self.connection.query_page(&mut size, request).await?;
-                for parent in page.response["jobs"].as_array().into_iter().flatten() {
-                    for child in parent["dependsOn"].as_array().into_iter().flatten().filter_map(parse::string) {
-                        awaited.entry(child).or_default().extend(parse::string(&parent["id"]));
+            if self.job_counts(&queue.name).await?[state.as_str()].as_u64().unwrap_or(0) == 0 {
+                continue;
+            }
+            let mut list = JobList::new(self.clone(), queue.name, state, false);
+            while !list.is_at_end() && parents < PARENTS_MAX {
+                for Row { job, .. } in list.next().await? {
+                    parents += 1;
+                    for child in job.links.depends_on {
+                        awaited.entry(child).or_default().push(job.id.clone());
                     }
                 }
-                (offset, requests) = (offset + page.limit, requests + 1);
+                requests += 1;
             }
-            parents_left -= parents;
         }
         let awaited = Arc::new(awaited);
         *slot() = (requests > CHEAP_REQUESTS).then(|| (Arc::clone(&awaited), Instant::now()));

@@ -1,15 +1,14 @@
 //! Lists a queue's old jobs in the order in which the server cleans them.
 
-use crate::job_scan::JobScan;
-use crate::{Client, ServerKind};
-use onceover_backend::{Cleanup, Content, Error, Job, Omission, Page, Pages, QueueName, async_trait};
+use crate::{Client, JobList, Row, ServerKind};
+use onceover_backend::{Cleanup, Content, Error, Job, JobState, Omission, Page, Pages, QueueName, async_trait};
 
 /// One more than a plan takes, so that it can tell that there are more.
 const KEPT_ROWS: usize = Cleanup::PLAN_JOBS_MAX + 1;
 
 impl Client {
     pub fn old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Box<dyn Pages<Job>> {
-        let scan = JobScan::new(&queue.name, cleanup.state);
+        let scan = JobList::for_change(self.clone(), queue.name.clone(), cleanup.state);
         Box::new(OldJobs { client: self.clone(), scan, cleanup, oldest: Vec::new(), scanned: 0, has_more: false })
     }
 }
@@ -22,7 +21,7 @@ pub fn aged_from(job: &Job) -> i64 {
 /// The protocol lists jobs by the time of their add, so the oldest are known only at the end of the list.
 struct OldJobs {
     client: Client,
-    scan: JobScan,
+    scan: JobList,
     cleanup: Cleanup,
     oldest: Vec<Job>,
     scanned: u64,
@@ -53,10 +52,10 @@ impl OldJobs {
 #[async_trait]
 impl Pages<Job> for OldJobs {
     async fn next(&mut self) -> Result<Option<Page<Job>>, Error> {
-        if self.scan.is_at_end {
+        if self.scan.is_at_end() {
             return Ok(None);
         }
-        for job in self.scan.next(&self.client).await? {
+        for Row { job, .. } in self.scan.next().await? {
             self.scanned += 1;
             if self.cleanup.selects(&job) {
                 self.oldest.push(Job {
@@ -67,14 +66,18 @@ impl Pages<Job> for OldJobs {
                 });
             }
         }
-        if self.scan.is_at_end || self.oldest.len() > KEPT_ROWS + KEPT_ROWS / 4 {
+        // The server would remove a completed job that the plan has missed.
+        if self.cleanup.state == JobState::Completed {
+            self.scan.require_no_gaps()?;
+        }
+        if self.scan.is_at_end() || self.oldest.len() > KEPT_ROWS + KEPT_ROWS / 4 {
             self.trim();
         }
-        let rows = if self.scan.is_at_end { std::mem::take(&mut self.oldest) } else { Vec::new() };
+        let rows = if self.scan.is_at_end() { std::mem::take(&mut self.oldest) } else { Vec::new() };
         Ok(Some(Page { rows, scanned: self.scanned, total: None }))
     }
 
     fn omissions(&self) -> Vec<Omission> {
-        self.has_more.then_some(Omission::RowLimit(KEPT_ROWS as u64)).into_iter().collect()
+        self.has_more.then_some(Omission::RowLimit(KEPT_ROWS as u64)).into_iter().chain(self.scan.omission()).collect()
     }
 }

@@ -14,6 +14,7 @@ impl Client {
             list: None,
             returned: HashSet::new(),
             scanned: 0,
+            gaps: Vec::new(),
         })
     }
 }
@@ -28,6 +29,7 @@ struct JobPages {
     /// IDs already returned. A job can appear twice if it changes state during the scan.
     returned: HashSet<String>,
     scanned: u64,
+    gaps: Vec<Omission>,
 }
 
 #[async_trait]
@@ -44,7 +46,11 @@ impl Pages<Job> for JobPages {
             // A search needs complete values, which the cache does not have.
             let uses_cache = self.query.search.is_none();
             let Some((queue, state)) = lists.pop_front() else { return Ok(None) };
-            let list = self.list.insert(JobList::new(self.client.clone(), queue.name, state, uses_cache));
+            let list = self.list.insert(if self.query.is_for_change {
+                JobList::for_change(self.client.clone(), queue.name, state)
+            } else {
+                JobList::new(self.client.clone(), queue.name, state, uses_cache)
+            });
             if let Some(order) = self.query.order {
                 list.set_oldest_first(order.is_oldest_first);
             }
@@ -54,6 +60,9 @@ impl Pages<Job> for JobPages {
         }
         let Some(list) = &mut self.list else { return Ok(None) };
         let mut rows = list.next().await?;
+        if list.is_at_end() {
+            self.gaps.extend(list.omission());
+        }
         self.scanned += rows.len() as u64;
         rows.retain(|row| self.query.decide(&row.job) == Some(true) && self.returned.insert(row.job.id.clone()));
         Ok(Some(Page {
@@ -64,7 +73,8 @@ impl Pages<Job> for JobPages {
     }
 
     fn omissions(&self) -> Vec<Omission> {
-        Vec::from_iter(self.query.order.is_some_and(|order| order.is_by_finish).then_some(Omission::ExactOrder))
+        let order = self.query.order.is_some_and(|order| order.is_by_finish).then_some(Omission::ExactOrder);
+        self.gaps.iter().cloned().chain(order).collect()
     }
 }
 

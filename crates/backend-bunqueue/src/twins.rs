@@ -54,11 +54,12 @@ impl Client {
             ServerKind::Onceover => ONCEOVER_PAGE_ROWS_MAX,
             ServerKind::Bunqueue => job_list::PAGE_ROWS_MAX,
         });
-        while let Some(offset) = cursor.offset().filter(|_| search.may_list()) {
+        while !cursor.is_at_end() && search.may_list() {
             // Pages overlap, so each needs at least two rows.
             let rows = |limit: u64| limit.max(2);
             let request = |limit| {
-                let mut request = job_list::request(queue, state, offset as u64, rows(limit));
+                let mut request =
+                    job_list::request(queue, state, cursor.offset(rows(limit) as usize) as u64, rows(limit));
                 // Workers take the oldest jobs, which does not shift the newer ones in this order.
                 request["asc"] = false.into();
                 request
@@ -75,8 +76,11 @@ impl Client {
                 }
             }
             without_key.push(ids);
-            search.spend(cursor.advance(&jobs, rows(page.limit) as usize), size_of_value(&page.response));
+            let limit = rows(page.limit) as usize;
+            search.spend(cursor.unseen(&jobs, limit, &jobs).len(), size_of_value(&page.response));
+            cursor.advance(&jobs, limit);
         }
+        search.record_gaps(&cursor);
         Ok(without_key)
     }
 

@@ -25,9 +25,10 @@ pub struct Activity {
     /// The end of the last poll, if it succeeded and all queues are known, and the revision that it left and since when.
     polled_at: Option<Instant>,
     revision: Option<(u64, Instant)>,
-    /// When a change, and a new queue, was last seen after the first pass over the queues.
+    /// When a change was last seen after the first pass over the queues.
     pub news_at: Option<Instant>,
-    pub new_queue_at: Option<Instant>,
+    /// When a new queue or a large removal last made a key scan urgent.
+    pub keys_outdated_at: Option<Instant>,
     /// The keys that the UI requested last.
     pub visible_keys: Vec<KeyName>,
     pub schedules: Option<(Instant, Vec<Schedule>, Vec<Omission>)>,
@@ -125,7 +126,7 @@ impl Cache {
                 }
             };
             if !is_first_pass && !self.queues.contains_key(&queue.name) {
-                self.activity.new_queue_at = Some(now);
+                self.activity.keys_outdated_at = Some(now);
             }
             self.insert_queues(vec![queue]);
         }

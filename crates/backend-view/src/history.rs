@@ -215,6 +215,7 @@ async fn sample(connection: &Connection, queue: Option<&str>) -> Result<Arc<Samp
         for state in [JobState::Failed, JobState::Completed] {
             let target = jobs.len() + REMOTE_HISTORY_JOBS_MAX / queues.len();
             let mut pages = connection.backend.jobs(JobsQuery {
+                is_for_change: false,
                 with_options: false,
                 data_bytes_max: None,
                 removed: false,

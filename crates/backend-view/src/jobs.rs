@@ -184,6 +184,7 @@ pub fn backend_query(connection: &Connection, query: &JobsQuery, filter: &Filter
     let is_selected = |candidate: &JobState| Some(backend_state_view(*candidate)) == query.state;
     BackendQuery {
         with_options: false,
+        is_for_change: false,
         data_bytes_max: None,
         removed: false,
         order: None,

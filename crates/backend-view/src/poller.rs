@@ -11,7 +11,7 @@ use std::time::Duration;
 /// The longest and the shortest pause between key scans, which are expensive on a server with millions of keys.
 const SCAN_INTERVAL_MAX: Duration = Duration::from_secs(600);
 const SCAN_INTERVAL_MIN: Duration = Duration::from_secs(5);
-/// The pause after a key scan as a multiple of its duration: if there is a new queue or the scan failed, and after other changes.
+/// The pause after a key scan as a multiple of its duration: if many keys are outdated or the scan failed, and after other changes.
 const URGENT_SCAN_FACTOR: u32 = 10;
 const ROUTINE_SCAN_FACTOR: u32 = 100;
 /// Stuck keys are checked often, because the UI shows an alert until they are released.
@@ -229,7 +229,7 @@ impl Poller {
             let (took, is_later) = (scan.finished_at - scan.started_at, |at| at > Some(scan.started_at));
             let pause = match cache.activity.news_at {
                 _ if scan.has_failed => (took * URGENT_SCAN_FACTOR).max(RETRY_INTERVAL),
-                _ if is_later(cache.activity.new_queue_at) => took * URGENT_SCAN_FACTOR,
+                _ if is_later(cache.activity.keys_outdated_at) => took * URGENT_SCAN_FACTOR,
                 news_at if is_later(news_at) => (took * ROUTINE_SCAN_FACTOR).max(SCAN_INTERVAL_MIN),
                 _ => SCAN_INTERVAL_MAX,
             };

@@ -10,13 +10,16 @@ use onceover_actions::ui::queues::CleanPlan;
 use onceover_actions::ui::{Applied, FoundJobs, FoundKey, FoundKeys, Plans, RowSource, Snapshot};
 use onceover_actions::{Report, SkipReason};
 use onceover_backend::{
-    Backend, Cleanup, Error, ErrorKind, Guarded, Instant, Job, Key, Queue, QueueName, Verdict, async_trait,
+    Backend, Cleanup, Error, ErrorKind, Guarded, Instant, Job, Key, Owner, Queue, QueueName, Verdict, async_trait,
 };
 use onceover_views::api::request::{JobsQuery, KeyRef, KeysQuery};
 use onceover_views::api::view::{ApiError, JobRow, KeyRow};
-use onceover_views::query::limits::{BULK_JOBS_MAX, BULK_KEYS_MAX, REMOTE_ROW_BYTES_MAX, SAMPLE_ROWS};
+use onceover_views::query::limits::{
+    BULK_JOBS_MAX, BULK_KEYS_MAX, REMOTE_BATCH_SIZE, REMOTE_ROW_BYTES_MAX, SAMPLE_ROWS,
+};
 use onceover_views::text::words::{code, count, plural};
 use serde_json::Value;
+use std::borrow::Cow;
 use std::collections::HashSet;
 
 const HOUR_MS: i64 = 3_600_000;
@@ -91,7 +94,9 @@ impl RowSource for Connection {
     async fn search_jobs(&self, query: JobsQuery) -> Result<FoundJobs, ApiError> {
         let mut matches = FoundJobs::default();
         let filter = parse_filter(&query)?;
-        let mut pages = self.backend.jobs(backend_query(self, &query, &filter));
+        let mut query = backend_query(self, &query, &filter);
+        query.is_for_change = true;
+        let mut pages = self.backend.jobs(query);
         let mut unsearched = 0;
         while let Some(batch) = pages.next().await? {
             let cache = self.cache();
@@ -164,11 +169,16 @@ impl RowSource for Connection {
         crate::key_history::record_change(self, &change);
         let keys = match change {
             Applied::Queue(queue) => return refresh_queue(self, queue).await,
+            Applied::Clean(queue, state) => {
+                refresh_queue(self, queue).await;
+                owned_keys(self, |of, owner| of == queue && owner.state == state)
+            }
             Applied::Jobs(jobs) | Applied::Removal(jobs) => {
                 record_removed(self, jobs.iter());
                 self.cache().alerts.searches.paused_until = None;
                 self.searches.lock().clear();
-                return;
+                let changed: HashSet<_> = jobs.iter().map(|job| (&job.queue, &job.id)).collect();
+                owned_keys(self, |queue, owner| changed.contains(&(queue, &owner.id)))
             }
             Applied::Release(report) => {
                 report.applied.iter().for_each(|key| self.cache().record_release(key.clone()));
@@ -196,6 +206,23 @@ pub async fn refresh_queue(connection: &Connection, queue: &QueueName) {
         connection.cache().insert_queues(vec![queue]);
     }
     connection.cache().revision += 1;
+}
+
+/// Returns the cached keys whose owners a change may have affected. If they exceed one request, a key scan is requested instead.
+fn owned_keys(connection: &Connection, is_affected: impl Fn(&QueueName, &Owner) -> bool) -> Vec<Key> {
+    // The local server reports its changes itself.
+    if connection.origin.is_local() {
+        return Vec::new();
+    }
+    let mut cache = connection.cache();
+    let keys = cache.keys.values().map(|held| held.key());
+    let affected = keys.filter(|key| key.owner.as_ref().is_some_and(|owner| is_affected(&key.queue, owner)));
+    let affected: Vec<Key> = affected.take(REMOTE_BATCH_SIZE + 1).map(Cow::into_owned).collect();
+    if affected.len() <= REMOTE_BATCH_SIZE {
+        return affected;
+    }
+    cache.activity.keys_outdated_at = Some(Instant::now());
+    Vec::new()
 }
 
 fn cached_job(connection: &Connection, name: &str) -> Option<Job> {

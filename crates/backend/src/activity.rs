@@ -94,7 +94,8 @@ impl Ending {
     pub fn of_add(add: &AddResult) -> Ending {
         let ending = Ending { added: Some((add.job.clone(), add.decision.clone())), ..Ending::new(Outcome::Done) };
         if add.is_partial {
-            return Ending { outcome: Outcome::Partial, is_detail_safe: true, ..ending.because(add.notes.join(" ")) };
+            let detail = (!add.notes.is_empty()).then(|| add.notes.join(" "));
+            return Ending { outcome: Outcome::Partial, detail, is_detail_safe: true, ..ending };
         }
         ending
     }

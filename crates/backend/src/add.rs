@@ -182,7 +182,7 @@ pub struct AddResult {
     pub replaced: Option<String>,
     /// The jobs that have lost the key to the new job, but still exist. [`Guarded`](crate::Guarded) takes, saves and removes these.
     pub former_owners: Vec<crate::FormerOwner>,
-    /// Whether a job that the add should have replaced may still be in the queue. A note names it.
+    /// Whether a replace stopped halfway: the former owner may still be in the queue, or was removed although no job was created.
     pub is_partial: bool,
     /// [`Guarded`](crate::Guarded) takes and saves this.
     pub late_copy: Option<crate::saved::LateCopy>,

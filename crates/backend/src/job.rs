@@ -302,6 +302,8 @@ pub struct JobsQuery {
     pub data_bytes_max: Option<u64>,
     /// The caller needs [`RowLinks::options`].
     pub with_options: bool,
+    /// A change selects its jobs from the list, so the backend must detect gaps even if it then downloads large jobs twice.
+    pub is_for_change: bool,
     /// Lists the jobs that have been removed instead. Only a broker's add log has them, so no other backend is asked.
     pub removed: bool,
     /// Sorts the list, which must be of one queue and one state, without a search.

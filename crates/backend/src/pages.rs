@@ -56,6 +56,8 @@ pub enum Omission {
     ForbiddenQueues { names: Vec<String> },
     /// The server has queues that this connection cannot read. The text says which, in complete sentences.
     HiddenQueues(String),
+    /// Jobs left this queue faster than its list could be read, so the list may lack jobs that stayed.
+    BusyQueue(QueueName),
     /// A sorted list has all rows, but some may come later than they should.
     ExactOrder,
     /// The server is a replica that may not have received the latest changes.
@@ -76,6 +78,11 @@ pub enum Omission {
 }
 
 impl Omission {
+    /// Returns whether a change to all listed jobs may go ahead. A busy queue must not block it in an emergency.
+    pub fn allows_change(&self) -> bool {
+        matches!(self, Omission::BusyQueue(_))
+    }
+
     /// Returns `None` if there are no flushes.
     pub fn flushes(flushes: &[Flush]) -> Option<Omission> {
         (!flushes.is_empty()).then(|| Omission::Flushes(flushes.to_vec()))

@@ -44,6 +44,13 @@ pub fn amend_copy(job: &Job, removed: CopyRead) {
     }
 }
 
+/// Records that `job` was removed, and that the backend cannot tell whether its copy needs [`amend_copy`].
+pub fn record_unchecked(job: &Job) {
+    if let Ok(store) = current_store() {
+        store.record_unchecked(job);
+    }
+}
+
 /// Stores the copies of one change. Errors are complete sentences.
 pub trait CopyStore: Send + Sync {
     /// Says how long copies are kept, as in "for 7 days". Returns `None` if the user has turned them off.
@@ -58,6 +65,8 @@ pub trait CopyStore: Send + Sync {
     /// Records that `job` has changed, and overwrites the copy that this change has saved of it. An error counts as a removed job
     /// without a copy.
     fn amend(&self, job: &Job, copy: Result<JobCopy, String>);
+
+    fn record_unchecked(&self, job: &Job);
 
     /// Records what became of the jobs of one batch, with the results of saving them.
     fn settle(&self, jobs: Vec<(Result<i64, String>, Fate)>);

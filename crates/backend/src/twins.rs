@@ -84,6 +84,13 @@ impl TwinSearch {
         self.gap.get_or_insert_with(|| reason.into());
     }
 
+    /// Marks the search as incomplete if `cursor` may have missed jobs.
+    pub fn record_gaps(&mut self, cursor: &crate::ListCursor) {
+        if cursor.may_have_gaps() {
+            self.mark_incomplete("The jobs changed faster than they could be read.");
+        }
+    }
+
     /// Counts listed jobs and received bytes against the budget.
     pub fn spend(&mut self, jobs: usize, bytes: usize) {
         (self.jobs, self.bytes) = (self.jobs + jobs, self.bytes + bytes);

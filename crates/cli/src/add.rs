@@ -50,9 +50,7 @@ pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<
         }))),
         false => terminal::print(report.message),
     }
-    // Another job took the key between the steps of a replace.
-    let is_only_removed = result.replaced.is_some() && !report.is_created;
-    Ok(if is_only_removed || result.is_partial { CHANGED } else { 0 })
+    Ok(if result.is_partial { CHANGED } else { 0 })
 }
 
 pub async fn replay(

@@ -8,8 +8,8 @@ use onceover_actions::jobs::CompletedJobs;
 use onceover_actions::{ActionError, jobs as actions, queue_name};
 use onceover_args::jobs::ChangeOptions;
 use onceover_backend::{
-    Backend, ChangeJobs, Consequence, Error, ErrorKind, Guarded, Job, JobChange, JobState, JobsQuery, Outcome, Plan,
-    Refusal, Selection, Target,
+    Backend, ChangeJobs, Consequence, Error, ErrorKind, Guarded, Job, JobChange, JobState, JobsQuery, Omission,
+    Outcome, Plan, Refusal, Selection, Target,
 };
 use onceover_connect::ServerUrl;
 use onceover_terminal as terminal;
@@ -244,7 +244,7 @@ async fn find_copies(backend: &Guarded, queue: &str, name: &str) -> Result<Exact
 async fn find_all(backend: &dyn Backend, args: &ChangeOptions) -> Result<(Vec<Job>, HashMap<String, Matches>), Error> {
     let matcher = JobMatcher::new(backend, &args.search).await?;
     matcher.require_valid()?;
-    let query = JobsQuery { states: args.states.clone(), skip_data: true, ..JobsQuery::default() };
+    let query = JobsQuery { states: args.states.clone(), skip_data: true, is_for_change: true, ..JobsQuery::default() };
     let (mut found, mut matches, mut pages) =
         (Vec::new(), HashMap::new(), matcher.list(backend, Some(&args.queue), query));
     while let Some(page) = pages.next().await? {
@@ -253,8 +253,11 @@ async fn find_all(backend: &dyn Backend, args: &ChangeOptions) -> Result<(Vec<Jo
         progress(&format!("{} Found {} jobs.", scan_progress(page.scanned, page.total), found.len()));
     }
     if let Some(reasons) = pages.incomplete_note() {
-        let message = format!("{reasons} Nothing was changed, because --all needs the complete list.");
-        return Err(Error::new(ErrorKind::Other, message));
+        if !pages.omissions().iter().all(Omission::allows_change) {
+            let message = format!("{reasons} Nothing was changed, because --all needs the complete list.");
+            return Err(Error::new(ErrorKind::Other, message));
+        }
+        terminal::warn(&reasons);
     }
     match &mut found[..] {
         [] => {

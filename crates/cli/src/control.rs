@@ -59,6 +59,9 @@ pub async fn clean(
         // Each plan meets the kept jobs again.
         cleaned.kept = plan.kept;
         if plan.targets.is_empty() {
+            if plan.has_more {
+                onceover_terminal::warn("Not all jobs could be checked, so some may be old enough.");
+            }
             break;
         }
         note(actions::clean_preview(&plan, older_than_ms));

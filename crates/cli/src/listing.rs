@@ -163,7 +163,7 @@ impl<'a, T> Listing<'a, T> {
 
     /// Writes to stderr why the list is incomplete, and returns the exit code, which is 0 only if the list has every row that the
     /// user may read. On a shared server, a user is often limited to some of the queues on purpose. A gap that a crash has left
-    /// in the add log is permanent, so it only gets a warning too.
+    /// in the add log is permanent, so it only gets a warning too, as does a busy queue.
     pub fn finish(&self) -> u8 {
         self.incomplete_note().inspect(|reasons| onceover_terminal::warn(reasons));
         if self.is_incomplete() { FAILURE } else { 0 }
@@ -176,6 +176,7 @@ impl<'a, T> Listing<'a, T> {
                 omission,
                 Omission::ForbiddenQueues { .. }
                     | Omission::HiddenQueues(_)
+                    | Omission::BusyQueue(_)
                     | Omission::LogGaps(_)
                     | Omission::Flushes(_)
             )

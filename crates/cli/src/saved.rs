@@ -156,12 +156,16 @@ pub fn erase(
     recorder: Option<&Recorder>,
 ) -> Result<u8, Error> {
     let selection = Selection { id: args.id, change: args.change, ..saved::select(archive, args.queue.as_deref())? };
-    let Erasure { selection, jobs, warning } = Erasure::plan(archive, selection)?;
+    let Erasure { selection, jobs, is_unverified, warning } = Erasure::plan(archive, selection)?;
     let queue = args.queue.map(|queue| format!("{} on ", visible(&queue))).unwrap_or_default();
     note(format!("{} from {queue}{} will be erased from this computer.", plural(jobs, "saved job"), server.title()));
     warning.inspect(|warning| terminal::warn(warning));
     if server.system() == System::Onceover {
         note("The broker's add log keeps its own records. To erase those, use Clear log in its UI.");
+    }
+    if args.yes && is_unverified && !args.same_server {
+        note("Nothing was erased. If this is the right server, pass --same-server, or confirm without --yes.");
+        return Ok(CHANGED);
     }
     if jobs > 0 && !args.yes && !is_confirmed("Erase the copies?") {
         return Ok(FAILURE);

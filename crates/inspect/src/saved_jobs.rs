@@ -39,6 +39,7 @@ pub(crate) struct SavedState {
     /// Each with the IDs of the server that it was made for.
     plans: PlanStore<(BringBack, Vec<String>)>,
     local_plans: PlanStore<(QueueSystem, Plan<AddJob>)>,
+    erasures: PlanStore<Selection>,
     running: Arc<Mutex<HashMap<String, Weak<Archive>>>>,
     replacing: Arc<tokio::sync::Mutex<()>>,
 }
@@ -159,11 +160,7 @@ impl<'a> SavedSource<'a> {
                 }
                 SavedRequest::BringBack { id } => self.bring_back(&id, plan).await?,
                 SavedRequest::ReplayLocally { id } => self.replay_locally(&id, plan).await?,
-                SavedRequest::EraseSavedJobs { queue, change } => {
-                    let erasure = Erasure::plan(self.archive, self.listed(queue.as_deref(), change)?)?;
-                    let erased = self.archive.erase(&erasure.selection).map_err(storage)?;
-                    done(format!("Erased {}.", plural(erased, "saved job")))
-                }
+                SavedRequest::EraseSavedJobs { queue, change } => self.erase(queue, change, plan)?,
             };
             if let Some(connection) = self.connection {
                 connection.cache().revision += 1;
@@ -302,13 +299,25 @@ impl<'a> SavedSource<'a> {
 
     fn preview_erasure(self, queue: Option<&str>, change: Option<String>) -> Result<ChangePreview, ApiError> {
         let scope = queue.map_or_else(|| if change.is_some() { "one change" } else { "all queues" }.to_owned(), code);
+        let subject = Subject::Erasure { queue: queue.map(str::to_owned), change: change.clone() };
         let erasure = Erasure::plan(self.archive, self.listed(queue, change)?)?;
         let jobs = plural(erasure.jobs, "saved job");
         let mut text = format!("{jobs} from {scope} will be erased from this computer. This cannot be undone.");
         if self.connection.is_none() {
             text += " The add log keeps its own records until you clear it.";
         }
-        Ok(ChangePreview { text, warning: erasure.warning, ..ChangePreview::default() })
+        let plan = Some(self.inspector.saved.erasures.insert(subject, 0, erasure.selection));
+        Ok(ChangePreview { text, warning: erasure.warning, plan, ..ChangePreview::default() })
+    }
+
+    fn erase(self, queue: Option<String>, change: Option<String>, plan: Option<&str>) -> Outcome {
+        let subject = Subject::Erasure { queue: queue.clone(), change: change.clone() };
+        let selection = match self.inspector.saved.erasures.take(plan, &subject)? {
+            Some(selection) => selection,
+            None => Erasure::plan(self.archive, self.listed(queue.as_deref(), change)?)?.selection,
+        };
+        let erased = self.archive.erase(&selection).map_err(storage)?;
+        Ok(done(format!("Erased {}.", plural(erased, "saved job"))))
     }
 
     /// Selects the copies that the Removed tab lists for a queue's ID and a change.

@@ -9,14 +9,18 @@ use onceover_views::text::words::plural;
 pub struct Erasure {
     pub selection: Selection,
     pub jobs: u64,
+    /// Whether only the address links some of the copies to this server, and the user has not named their change.
+    pub is_unverified: bool,
     /// Describes the copies that may come from another server.
     pub warning: Option<String>,
 }
 
 impl Erasure {
+    /// Selects no copy that is saved later.
     /// Keeps the listed copies that only a start time links to this server, unless the user has named their change.
     pub fn plan(archive: &Archive, mut selection: Selection) -> Result<Erasure> {
         let count = |selection: &Selection| archive.count(selection).map_err(storage);
+        selection.number_max = Some(archive.last_number().map_err(storage)?);
         let mut warnings = Vec::new();
         if selection.change.is_none() {
             let others =
@@ -39,6 +43,7 @@ impl Erasure {
                 plural(unverified, "saved job")
             ));
         }
-        Ok(Erasure { jobs: count(&selection)?, selection, warning: joined(warnings) })
+        let is_unverified = unverified > 0 && selection.change.is_none();
+        Ok(Erasure { jobs: count(&selection)?, selection, is_unverified, warning: joined(warnings) })
     }
 }

@@ -41,20 +41,30 @@ pub async fn forecast(backend: &Guarded, plan: &dyn Deletions) -> Option<CopiesN
 pub fn receipt_warning(receipt: &Receipt) -> Option<String> {
     let mut sentences = Vec::new();
     if !receipt.changed_late.is_empty() {
-        let ids: Vec<String> = receipt.changed_late.iter().take(SAMPLE_ROWS).map(|id| code(id)).collect();
-        let noun = if ids.len() == 1 { "job" } else { "jobs" };
-        let more = (receipt.changed_late.len() - ids.len()) as u64;
-        let others = if more > 0 { format!(" and {} more", count(more)) } else { String::new() };
         let fate = if receipt.saved > 0 && receipt.unsaved == 0 { "removed and saved" } else { "removed" };
         sentences.push(format!(
-            "Another client changed {noun} {}{others}, or reused the ID, after the last check. The newer version was {fate}.",
-            ids.join(", ")
+            "Another client changed {}, or reused the ID, after the last check. The newer version was {fate}.",
+            named_jobs(&receipt.changed_late)
+        ));
+    }
+    if !receipt.unchecked.is_empty() && receipt.saved > 0 {
+        sentences.push(format!(
+            "Onceover could not read {} again during the removal. If another client made a change at that moment, the copy lacks it.",
+            named_jobs(&receipt.unchecked)
         ));
     }
     if let Some(cause) = &receipt.cause {
         sentences.push(format!("No copy was saved of {}. {cause}", plural(receipt.unsaved, "removed job")));
     }
     joined(sentences)
+}
+
+fn named_jobs(ids: &[String]) -> String {
+    let shown: Vec<String> = ids.iter().take(SAMPLE_ROWS).map(|id| code(id)).collect();
+    let noun = if ids.len() == 1 { "job" } else { "jobs" };
+    let more = (ids.len() - shown.len()) as u64;
+    let others = if more > 0 { format!(" and {} more", count(more)) } else { String::new() };
+    format!("{noun} {}{others}", shown.join(", "))
 }
 
 pub fn tie_refusal(tie: Tie) -> String {

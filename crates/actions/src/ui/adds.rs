@@ -173,10 +173,12 @@ pub(super) async fn apply(source: &dyn RowSource, plan: Plan<AddJob>) -> Outcome
         Err(error) => return failed_change(error),
     };
     source.refresh(Applied::Queue(&queue)).await;
+    let result =
+        if report.result.is_partial { refused(RefusalCode::NotPossible, report.message) } else { done(report.message) };
     Ok(ActionResult {
         seq: report.result.logged.as_ref().map(|(seq, _)| *seq),
         job_id: Some(source.job_id(&queue, &report.result.job)),
         ending: Some(Ending::of_add(&report.result)),
-        ..done(report.message)
+        ..result
     })
 }

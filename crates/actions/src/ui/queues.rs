@@ -49,7 +49,7 @@ pub async fn clean(source: &dyn RowSource, plan_id: Option<&str>, request: Clean
         CleanPlan::Oldest(plan) => (plan.queue.clone(), plan.has_more, backend.clean(plan).await),
         CleanPlan::All(plan) => (plan.queue.clone(), false, backend.purge(plan).await?.jobs),
     };
-    source.refresh(Applied::Queue(&queue)).await;
+    source.refresh(Applied::Clean(&queue, state)).await;
     let more = if has_more { " More jobs may be old enough. Clean again to remove them." } else { "" };
     let summary = clean::summary(&request.queue, cleaned.removed, cleaned.kept + cleaned.skipped);
     let message = format!("{summary}{}{more}", leftover_note(cleaned.kept, cleaned.skipped));

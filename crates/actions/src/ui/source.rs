@@ -69,6 +69,8 @@ pub enum Applied<'a> {
     Restore(&'a [Key]),
     KeyTtl(&'a Key),
     Queue(&'a QueueName),
+    /// A cleanup of the jobs in this state.
+    Clean(&'a QueueName, onceover_backend::JobState),
 }
 
 /// Resolves the IDs and filters in the UI's requests. The local broker uses its indexes for that, and a connection its cache.

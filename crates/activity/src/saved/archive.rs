@@ -54,6 +54,8 @@ pub struct Receipt {
     pub cause: Option<String>,
     /// The IDs of the jobs that another client changed between their last check and their removal.
     pub changed_late: Vec<String>,
+    /// The IDs of the removed jobs for which that is unknown.
+    pub unchecked: Vec<String>,
     pub released: Vec<ReleasedKey>,
 }
 
@@ -296,6 +298,10 @@ impl CopyStore for Archive {
                 format!("Job {} changed just before its removal, and its copy is older. {cause}", quoted(&job.id));
             self.settle(vec![(Err(cause), Fate::Removed)]);
         }
+    }
+
+    fn record_unchecked(&self, job: &Job) {
+        self.receipt.lock().unchecked.push(job.id.clone());
     }
 
     fn settle(&self, jobs: Vec<(Result<i64, String>, Fate)>) {

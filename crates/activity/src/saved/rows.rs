@@ -34,6 +34,8 @@ pub struct Selection {
     pub change: Option<String>,
     pub id: Option<String>,
     pub number: Option<i64>,
+    /// Leaves out the copies that were saved after the one with this number.
+    pub number_max: Option<i64>,
 }
 
 #[derive(Clone, Debug)]
@@ -84,6 +86,7 @@ impl Selection {
             }
         }
         terms.extend(self.number.map(|number| format!("number = {number}")));
+        terms.extend(self.number_max.map(|number| format!("number <= {number}")));
         terms.join(" AND ")
     }
 
@@ -228,6 +231,12 @@ impl Archive {
             unconfirmed::JOBS
         );
         self.store.read(|connection| Ok(connection.query_row(&query, [], |row| row.get::<_, i64>(0))?.unsigned_abs()))
+    }
+
+    /// Returns the number of the newest copy of any server, or 0.
+    pub fn last_number(&self) -> Result<i64, String> {
+        let query = "SELECT coalesce(max(number), 0) FROM jobs";
+        self.store.read(|connection| Ok(connection.query_row(query, [], |row| row.get(0))?))
     }
 
     /// Returns whether any of the selected jobs can be brought back.

@@ -13,7 +13,9 @@ use crate::transport::keyspace::{Flavor, Keyspace};
 use crate::transport::value::{list, text, undecodable};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
 pub use onceover_backend::scripted::label;
-use onceover_backend::{Error, ErrorKind, Job, JobState, JobsQuery, Omission, Page, Pages, async_trait};
+use onceover_backend::{
+    Error, ErrorKind, Job, JobState, JobsQuery, ListCursor, Omission, Page, Pages, async_trait, hash_of,
+};
 use redis::{Pipeline, Value};
 use std::collections::{HashSet, VecDeque};
 
@@ -66,9 +68,10 @@ pub struct Jobs {
     query: JobsQuery,
     /// Remaining queues, starting with the current one.
     queues: VecDeque<(Connection, Keyspace)>,
-    /// The index into `COLLECTIONS` and the offset within that collection. `None` until the search text has been tried
-    /// as a job ID.
-    position: Option<(usize, isize)>,
+    /// The index into `COLLECTIONS`. `None` until the search text has been tried as a job ID.
+    collection: Option<usize>,
+    cursor: ListCursor,
+    gaps: Vec<Omission>,
     /// IDs already returned for the current queue. Jobs change state during the read, so one can be found twice.
     reported: HashSet<String>,
     scanned: u64,
@@ -82,7 +85,9 @@ impl Jobs {
             discovery,
             query,
             queues: VecDeque::new(),
-            position: None,
+            collection: None,
+            cursor: ListCursor::default(),
+            gaps: Vec::new(),
             reported: HashSet::new(),
             scanned: 0,
             unsearched: 0,
@@ -103,9 +108,9 @@ impl Jobs {
                 }
             };
             let conn = self.discovery.servers.reconnect_if_lost(&conn, &keyspace).await?;
-            rows = match self.position {
+            rows = match self.collection {
                 None => self.by_id(&conn, &keyspace).await?,
-                Some((collection, offset)) => self.by_collection(&conn, &keyspace, collection, offset).await?,
+                Some(collection) => self.by_collection(&conn, &keyspace, collection).await?,
             };
             if !rows.is_empty() {
                 break;
@@ -124,7 +129,7 @@ impl Jobs {
             && flavor::of(conn, keyspace).await? == Flavor::Bull;
         let is_id = is_plain || is_bull_id || id.starts_with("repeat:");
         let found = if is_id { detail::read(conn, keyspace, id, &[]).await?.map(|found| found.job) } else { None };
-        self.position = Some((0, 0));
+        self.collection = Some(0);
         let found = found.filter(|job| self.query.includes_state(job.state));
         self.reported.extend(found.as_ref().map(|job| job.id.clone()));
         Ok(found.into_iter().collect())
@@ -135,19 +140,20 @@ impl Jobs {
         conn: &Connection,
         keyspace: &Keyspace,
         collection: usize,
-        offset: isize,
     ) -> Result<Vec<Job>, Error> {
         let Some((name, order, state)) = COLLECTIONS.get(collection) else {
             self.queues.pop_front();
             self.reported.clear();
-            self.position = None;
+            self.collection = None;
             return Ok(Vec::new());
         };
         if !self.query.includes_state(*state) {
-            self.position = Some((collection + 1, 0));
+            self.collection = Some(collection + 1);
             return Ok(Vec::new());
         }
-        let entries = read_entries(conn, keyspace, name, *order, offset).await?;
+        let entries = read_entries(conn, keyspace, name, *order, &self.cursor).await?;
+        let identities = identities(&entries);
+        let entries = self.cursor.unseen(&identities, BATCH_SIZE, entries);
         entries.iter().filter_map(|(id, _)| undecodable(id)).for_each(|id| self.undecodable.insert(id));
         let ids = entries.iter().filter_map(|(id, score)| Some((text(id)?, score.clone())));
         let has_markers = *state == JobState::Waiting && flavor::of(conn, keyspace).await? == Flavor::BullMq;
@@ -157,7 +163,7 @@ impl Jobs {
         let mut rows = read(conn, keyspace, &ids, *state, skip_data, self.query.data_bytes_max).await?;
         if rows.iter().any(|job| job.state == JobState::Gone) {
             // A job that was removed in the meantime is no longer in the collection either.
-            let remaining = read_entries(conn, keyspace, name, *order, offset).await?;
+            let remaining = read_entries(conn, keyspace, name, *order, &self.cursor).await?;
             let remaining: HashSet<String> = remaining.iter().filter_map(|(id, _)| text(id)).collect();
             rows.retain(|job| job.state != JobState::Gone || remaining.contains(&job.id));
         }
@@ -176,11 +182,11 @@ impl Jobs {
         }
         self.scanned += ids.len() as u64;
         self.unsearched += unsearched;
-        self.position = Some(if entries.len() < BATCH_SIZE {
-            (collection + 1, 0)
-        } else {
-            (collection, offset + BATCH_SIZE as isize)
-        });
+        self.cursor.advance(&identities, BATCH_SIZE);
+        if self.cursor.is_at_end() {
+            self.gaps.extend(std::mem::take(&mut self.cursor).omission(keyspace.queue()));
+            self.collection = Some(collection + 1);
+        }
         jobs.retain(|job| self.reported.insert(job.id.clone()));
         Ok(jobs)
     }
@@ -194,7 +200,11 @@ impl Pages<Job> for Jobs {
 
     fn omissions(&self) -> Vec<Omission> {
         let unsearched = (self.unsearched > 0).then_some(Omission::Unsearched(self.unsearched));
-        unsearched.into_iter().chain(self.undecodable.omission("job")).chain(self.discovery.omissions()).collect()
+        let mut omissions = Vec::from_iter(unsearched);
+        omissions.extend(self.undecodable.omission("job"));
+        omissions.extend(self.discovery.omissions());
+        omissions.extend(self.gaps.clone());
+        omissions
     }
 }
 
@@ -204,9 +214,14 @@ pub async fn read_entries(
     keyspace: &Keyspace,
     collection: &str,
     order: Order,
-    offset: isize,
+    cursor: &ListCursor,
 ) -> Result<Vec<(Value, Option<String>)>, Error> {
-    read_range(conn, keyspace, collection, order, offset, BATCH_SIZE).await
+    read_range(conn, keyspace, collection, order, cursor.offset(BATCH_SIZE) as isize, BATCH_SIZE).await
+}
+
+/// Returns the values by which a [`ListCursor`] recognizes entries.
+pub fn identities(entries: &[(Value, Option<String>)]) -> Vec<u64> {
+    entries.iter().map(|(id, score)| hash_of(&(text(id), undecodable(id), score))).collect()
 }
 
 /// Reads `count` entries like [`read_entries`].

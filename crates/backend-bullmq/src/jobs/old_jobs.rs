@@ -1,6 +1,6 @@
 //! Lists the jobs that a cleanup selects, oldest first.
 
-use crate::jobs::job_list::{Order, gone, read_entries, row};
+use crate::jobs::job_list::{Order, gone, identities, read_entries, row};
 use crate::layout::fields::{self, Selection};
 use crate::layout::flavor;
 use crate::queues::counts::is_marker;
@@ -9,7 +9,7 @@ use crate::transport::connection::Connection;
 use crate::transport::keyspace::{Flavor, Keyspace};
 use crate::transport::servers::Servers;
 use crate::transport::value::text;
-use onceover_backend::{Cleanup, Content, Error, Job, JobState, Omission, Page, Pages, async_trait};
+use onceover_backend::{Cleanup, Content, Error, Job, JobState, ListCursor, Omission, Page, Pages, async_trait};
 
 pub struct OldJobs {
     servers: Servers,
@@ -17,7 +17,8 @@ pub struct OldJobs {
     cleanup: Cleanup,
     /// The lists or sorted sets that remain to be read, last one first.
     collections: Vec<(&'static str, Order)>,
-    offset: isize,
+    cursor: ListCursor,
+    gaps: Vec<Omission>,
     scanned: u64,
 }
 
@@ -27,7 +28,7 @@ impl OldJobs {
             JobState::Waiting => vec![("wait", Order::ListFromRight), ("paused", Order::ListFromRight)],
             state => vec![(state.as_str(), Order::LowestFirst)],
         };
-        OldJobs { servers, keyspace, cleanup, collections, offset: 0, scanned: 0 }
+        OldJobs { servers, keyspace, cleanup, collections, cursor: ListCursor::default(), gaps: Vec::new(), scanned: 0 }
     }
 
     async fn read(&self, conn: &Connection, ids: &[String]) -> Result<Vec<Job>, Error> {
@@ -52,7 +53,10 @@ impl Pages<Job> for OldJobs {
     async fn next(&mut self) -> Result<Option<Page<Job>>, Error> {
         let Some(&(name, order)) = self.collections.last() else { return Ok(None) };
         let conn = self.servers.for_queue(&self.keyspace).await?;
-        let mut entries = read_entries(&conn, &self.keyspace, name, order, self.offset).await?;
+        let entries = read_entries(&conn, &self.keyspace, name, order, &self.cursor).await?;
+        let identities = identities(&entries);
+        let mut entries = self.cursor.unseen(&identities, BATCH_SIZE, entries);
+        let unseen = entries.len();
         if !self.cleanup.state.is_unfinished() {
             // The score is the time at which the job finished.
             let finished_at = |score: &Option<String>| score.as_deref()?.parse::<f64>().ok();
@@ -64,15 +68,16 @@ impl Pages<Job> for OldJobs {
         let mut rows = self.read(&conn, &ids.collect::<Vec<_>>()).await?;
         rows.retain(|job| self.is_old(job));
         self.scanned += entries.len() as u64;
-        self.offset += BATCH_SIZE as isize;
-        if entries.len() < BATCH_SIZE {
+        self.cursor.advance(&identities, BATCH_SIZE);
+        let has_reached_cutoff = entries.len() < unseen;
+        if self.cursor.is_at_end() || has_reached_cutoff {
             self.collections.pop();
-            self.offset = 0;
+            self.gaps.extend(std::mem::take(&mut self.cursor).omission(self.keyspace.queue()));
         }
         Ok(Some(Page { rows, scanned: self.scanned, total: None }))
     }
 
     fn omissions(&self) -> Vec<Omission> {
-        Vec::new()
+        self.gaps.clone()
     }
 }

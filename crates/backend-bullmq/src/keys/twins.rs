@@ -76,10 +76,12 @@ impl Reader<'_> {
 
     async fn list_ids(&mut self, name: &str, command: &str) -> Result<(), Error> {
         let (mut cursor, collection) = (ListCursor::default(), self.keyspace.key(name));
-        while let Some(from) = cursor.offset().filter(|_| self.search.may_list()) {
+        while !cursor.is_at_end() && self.search.may_list() {
+            let from = cursor.offset(CHUNK_SIZE);
             let chunk = self.conn.query_one(cmd(command).arg(&collection).arg(from).arg(from + CHUNK_SIZE - 1)).await?;
             cursor.advance(&self.accept(&chunk), CHUNK_SIZE);
         }
+        self.search.record_gaps(&cursor);
         Ok(())
     }
 

@@ -4,9 +4,11 @@
 use super::keys::owner_id;
 use super::sent_add::SentAdd;
 use super::{postgres, replace_by_id, take_key};
+use crate::connection::Command;
 use crate::push::push_result;
-use crate::{Client, Push, parse};
+use crate::{Client, Push, checked, parse};
 use onceover_backend::{AddRequest, AddResult, Decision, Error, Job, JobState};
+use serde_json::json;
 
 /// See [`Writer::work_versions`](onceover_backend::Writer::work_versions).
 pub async fn work_versions(client: &Client, jobs: &[Job]) -> Result<Vec<String>, Error> {
@@ -31,6 +33,21 @@ pub(super) fn is_replaceable(job: &Job) -> bool {
 
 pub(super) async fn read_job(client: &Client, id: &str) -> Result<Option<Job>, Error> {
     Ok(client.record(id).await?.as_ref().and_then(parse::job))
+}
+
+/// Releases the key of `owner`. Returns false if the job is gone, or a newer job has its ID.
+pub(super) async fn release_key_of(client: &Client, owner: &Job) -> Result<bool, Error> {
+    let command = json!({ "cmd": "RemoveJobDeduplicationKey", "id": owner.id });
+    checked::retry(|| async {
+        let current = read_job(client, &owner.id).await?;
+        let checkpoint = client.connection().checkpoint();
+        if current.is_none_or(|job| job.added_at != owner.added_at) {
+            return Ok(false);
+        }
+        client.connection().execute_checked(checkpoint, Command::Tree(&command)).await??;
+        Ok(true)
+    })
+    .await
 }
 
 pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddResult>, Error> {

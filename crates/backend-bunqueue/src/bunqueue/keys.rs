@@ -22,6 +22,7 @@ pub struct KeyPages {
     /// Keys already returned. A job can appear twice if it changes state during the scan.
     returned: HashSet<(QueueName, String)>,
     scanned: u64,
+    gaps: Vec<Omission>,
 }
 
 #[async_trait]
@@ -31,6 +32,10 @@ impl Pages<Key> for KeyPages {
             self.lists.retain(|list| !list.is_at_end());
             if let Some(list) = self.lists.front_mut() {
                 self.jobs = list.next().await?;
+                // Only the key of a waiting parent can be stuck, and a queue that is merely busy must pass a check.
+                if list.is_at_end() && list.state() == JobState::WaitingChildren {
+                    self.gaps.extend(list.omission());
+                }
                 self.scanned += self.jobs.len() as u64;
             } else if !self.start_next_queue().await? {
                 return Ok(None);
@@ -40,7 +45,7 @@ impl Pages<Key> for KeyPages {
     }
 
     fn omissions(&self) -> Vec<Omission> {
-        Vec::new()
+        self.gaps.clone()
     }
 }
 
@@ -54,6 +59,7 @@ impl KeyPages {
             jobs: Vec::new(),
             returned: HashSet::new(),
             scanned: 0,
+            gaps: Vec::new(),
         }
     }
 

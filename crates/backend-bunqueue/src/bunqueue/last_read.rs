@@ -6,7 +6,7 @@ use crate::checked::{Checkpoint, outdated};
 use crate::packed::{PackedRecord, pack, record_in};
 use crate::response::Response;
 use crate::{Client, parse};
-use onceover_backend::saved::amend_copy;
+use onceover_backend::saved::{amend_copy, record_unchecked};
 use onceover_backend::{Error, Job, JobState};
 use serde_json::{Value, json};
 
@@ -39,7 +39,14 @@ pub async fn execute(
 pub async fn remove(client: &Client, since: Checkpoint, checked: &Job, command: &Value) -> Result<Response, Error> {
     let (response, mut records) = execute(client, since, &pack(command), Some(&checked.id)).await?;
     let is_removed = response.as_ref().is_ok_and(|response| response["data"]["removed"] != false);
-    let Some(mut found) = records.pop().filter(|_| is_removed) else { return Ok(response) };
+    if !is_removed {
+        return Ok(response);
+    }
+    // The rate limit can refuse only the read, and PostgreSQL can run it after the removal.
+    let Some(mut found) = records.pop() else {
+        record_unchecked(checked);
+        return Ok(response);
+    };
     found.record["state"] = state_at_removal(checked, &found.record).as_str().into();
     if parse::job(&found.record).is_some_and(|job| !is_same_version(&job, checked)) {
         amend_copy(checked, client.copy_of(found).await);

@@ -3,9 +3,9 @@
 
 use crate::packed::pack;
 use crate::page_size::size_of_value;
-use crate::{Client, Row, ServerKind, parse, rate_limit};
+use crate::{Client, Row, ServerKind, job_list, parse, rate_limit};
 use onceover_backend::budget::{Backoff, PageSize, ROUND_TRIP_BYTES};
-use onceover_backend::{Error, ErrorKind};
+use onceover_backend::{Error, ErrorKind, ListCursor};
 use serde_json::json;
 
 const UNFINISHED: [&str; 6] = ["waiting", "paused", "prioritized", "delayed", "waiting-children", "active"];
@@ -50,10 +50,13 @@ pub async fn read_if_owner(client: &Client, id: &str, key: &str) -> Result<Optio
 /// Searches the unfinished jobs, newest first. Fails with [`ErrorKind::TooLarge`] if the byte budget ends the search.
 pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Option<Row>, Error> {
     let mut size = PageSize::new(PAGE_ROWS_MAX);
-    let mut offset = 0;
+    let mut cursor = ListCursor::default();
     let mut bytes = 0;
-    while bytes < SEARCH_BYTES_MAX {
-        let request = |limit| json!({ "cmd": "GetJobs", "queue": queue, "state": UNFINISHED, "offset": offset, "limit": limit, "asc": false });
+    while bytes < SEARCH_BYTES_MAX && !cursor.may_have_gaps() {
+        let request = |limit: u64| {
+            let offset = cursor.offset(limit as usize);
+            json!({ "cmd": "GetJobs", "queue": queue, "state": UNFINISHED, "offset": offset, "limit": limit, "asc": false })
+        };
         let page = client.connection().query_page(&mut size, request).await?;
         let jobs =
             parse::rows(&page.response["jobs"], |job| Some((parse::string(&job["id"])?, job["uniqueKey"] == key)))?;
@@ -62,10 +65,10 @@ pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Optio
                 return Ok(Some(owner));
             }
         }
-        if (jobs.len() as u64) < page.limit {
+        cursor.advance(&job_list::identities(&page.response)?, page.limit as usize);
+        if cursor.is_at_end() {
             return Ok(None);
         }
-        offset += page.limit;
         bytes += size_of_value(&page.response);
     }
     let message = format!(

@@ -1,7 +1,7 @@
 //! Carries out an add with `replace` without sending that option, which would delete whichever job holds the key. On PostgreSQL, a
 //! batch does not keep other clients out, and no read shows that job reliably. A plain add returns it, and it is then removed by its ID.
 
-use super::add::{is_replaceable, may_delete, read_job};
+use super::add::{is_replaceable, may_delete, read_job, release_key_of};
 use super::sent_add::SentAdd;
 use super::{keys, last_read};
 use crate::push::push_result;
@@ -35,18 +35,16 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
         }
         replaced = Some(owner.id.clone());
     } else if owner.state == JobState::Active {
-        client.connection().execute_now(json!({ "cmd": "RemoveJobDeduplicationKey", "id": owner.id })).await??;
+        release_key_of(client, &owner).await?;
     }
     match add_plain(client, request).await {
         Ok(PlainAdd::Created(id, late)) => Ok(Some(created(id, late, replaced))),
         Ok(_) if replaced.is_none() => Ok(None),
-        Ok(PlainAdd::Duplicate(newer)) => {
-            Ok(Some(AddResult { replaced, ..AddResult::new(Decision::ExistingKey, newer.id) }))
-        }
-        Ok(PlainAdd::Gone(id)) => Ok(Some(AddResult { replaced, ..AddResult::new(Decision::ExistingKey, id) })),
+        Ok(PlainAdd::Duplicate(newer)) => Ok(Some(only_removed(Decision::ExistingKey, newer.id, replaced))),
+        Ok(PlainAdd::Gone(id)) => Ok(Some(only_removed(Decision::ExistingKey, id, replaced))),
         Ok(PlainAdd::IdTaken) => {
             let id = request.job.id.clone().unwrap_or_default();
-            Ok(Some(AddResult { replaced, ..AddResult::new(Decision::ExistingJobId, id) }))
+            Ok(Some(only_removed(Decision::ExistingJobId, id, replaced)))
         }
         // This kind of error keeps the removed job's copy.
         Err(error) => {
@@ -65,6 +63,11 @@ fn created(id: String, late: Option<Box<LateCopy>>, replaced: Option<String>) ->
         notes: vec![OPTION_NOT_STORED.to_owned()],
         ..AddResult::new(decision, id)
     }
+}
+
+/// Returns the result of an add whose key or ID the job `id` took after the owner had been removed.
+fn only_removed(decision: Decision, id: String, replaced: Option<String>) -> AddResult {
+    AddResult { replaced, is_partial: true, ..AddResult::new(decision, id) }
 }
 
 /// Returns false if the job has changed since the preview.

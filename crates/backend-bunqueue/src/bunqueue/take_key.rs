@@ -9,7 +9,7 @@
 //!
 //! The caller then saves the former owner, and removes it by its ID.
 
-use super::add::{is_replaceable, may_delete};
+use super::add::{is_replaceable, may_delete, release_key_of};
 use super::former_owner::Handover;
 use super::keys;
 use super::sent_add::SentAdd;
@@ -77,11 +77,7 @@ impl Transfer<'_> {
             // `extend` is rejected unless the owner is queued.
             if let Some(job) = owner.as_ref().filter(|job| !is_queued(job)) {
                 self.touched = Some(job.id.clone());
-                self.client
-                    .connection()
-                    .execute_now(json!({ "cmd": "RemoveJobDeduplicationKey", "id": job.id }))
-                    .await??;
-                if job.state.is_unfinished() {
+                if release_key_of(self.client, job).await? && job.state.is_unfinished() {
                     self.former_owners.push(job.id.clone());
                 }
             }

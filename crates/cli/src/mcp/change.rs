@@ -105,7 +105,8 @@ impl McpServer {
     )]
     async fn replay_add(&self, Parameters(args): Parameters<ReplayArgs>) -> Response {
         if args.removed.is_none() && args.change.is_none() {
-            return self.in_queue(&args.queue, |named| replay(named, &args)).await.map(|text| self.with_receipt(text));
+            let response = self.in_queue(&args.queue, |named| replay(named, &args)).await;
+            return response.map(|text| self.with_receipt(text)).map_err(|text| self.with_receipt(text));
         }
         if args.id.is_some() || args.add.is_some() || args.data.is_some() {
             return Err("removed and change cannot be combined with id, add or data.".to_owned());
@@ -181,7 +182,8 @@ async fn replay(named: NamedQueue, args: &ReplayArgs) -> Response {
     }
     // The message itself names what the add has deleted.
     let report = adds::send(&named.backend, plan).await.map_err(error_message)?;
-    Ok(with_warnings(&report.message, warnings.twin.as_slice()))
+    let message = with_warnings(&report.message, warnings.twin.as_slice());
+    if report.result.is_partial { Err(message) } else { Ok(message) }
 }
 
 async fn change_job(

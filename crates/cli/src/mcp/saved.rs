@@ -29,8 +29,8 @@ impl McpServer {
         }
         let sent = plan.apply(&copies, &|_, _| {}).await;
         match &sent.error {
-            Some(error) => Err(format!("{} {error}", sent.message())),
-            None if sent.added == 0 => Err(sent.message()),
+            Some(error) => Err(self.with_receipt(format!("{} {error}", sent.message()))),
+            None if sent.added == 0 || sent.is_partial => Err(self.with_receipt(sent.message())),
             None => Ok(self.with_receipt(with_warnings(&sent.message(), &warnings))),
         }
     }

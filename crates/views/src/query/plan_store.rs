@@ -22,6 +22,11 @@ pub enum Subject {
     Schedule(ScheduleRef),
     /// A replay, with the number of its add if it was selected by that.
     Replay(Option<u64>),
+    /// An erasure of saved copies.
+    Erasure {
+        queue: Option<String>,
+        change: Option<String>,
+    },
 }
 
 impl Subject {

@@ -63,6 +63,10 @@ pub fn omission_note(omission: &Omission, noun: &str) -> String {
         ),
         Omission::LogGaps(gaps) => gaps_note(gaps).unwrap_or_default(),
         Omission::Flushes(flushes) => flushes_note(flushes).unwrap_or_default(),
+        Omission::BusyQueue(queue) => format!(
+            "The jobs of {} changed faster than they could be read, so some may be missing. Try again, or pause the queue first.",
+            visible(&queue.to_string())
+        ),
         Omission::ExactOrder => format!("The order is approximate, because this server cannot sort so many {noun}s."),
         Omission::Outdated => "It was read from a replica whose data may be out of date.".to_owned(),
         Omission::WrongType { name, found } => format!(

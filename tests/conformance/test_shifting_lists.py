@@ -1,0 +1,69 @@
+"""Lists are read by offset, and must not miss a job when a worker takes an earlier one."""
+import pytest
+
+from conformance.test_saved_jobs import SERVERS, copies, in_queue, on, rows, run
+from kit.assertions import contains
+
+pytestmark = pytest.mark.usefixtures("own_activity_log")
+REMOVE = ["remove", "--all", "--state", "waiting", "--yes"]
+
+
+def before_each_page(t, action):
+    def on_request(chunk):
+        if (b"LRANGE" in chunk and b":wait\r" in chunk) or (b"GetJobs" in chunk and b"paused" in chunk):
+            action()
+
+    t.proxy.on_request = on_request
+
+
+def start_worker(t, total=120, data=None, batches=(2, 2, 2, 2)):
+    """Returns the IDs of the waiting jobs. A worker takes a batch of them before each page."""
+    def work():
+        for _ in range(next(sizes, 0)):
+            waiting.remove(t.server.take("q"))
+
+    sizes = iter(batches)
+    waiting = {t.server.add("q", data, key=f"k{n}") for n in range(total)}
+    before_each_page(t, work)
+    return waiting
+
+
+@on(*SERVERS)
+def test_a_list_has_each_remaining_job_once(t):
+    waiting = start_worker(t)
+    listed = [row["id"] for row in rows(*in_queue(t, "jobs", "--state", "waiting", "--limit", "200"))]
+    assert len(waiting) < 120
+    assert sorted(job for job in listed if job in waiting) == sorted(waiting)
+
+
+@on("bunqueue")
+def test_a_key_list_has_each_remaining_owner(t):
+    waiting = start_worker(t)
+    assert {row["owner"] for row in rows(*in_queue(t, "keys"))} >= waiting
+
+
+@on("bullmq", "bull")
+def test_clean_removes_every_remaining_job(t):
+    waiting = start_worker(t)
+    run(*in_queue(t, "clean", "--state", "waiting", "--older-than", "0", "--yes"))
+    assert {row["id"] for row in rows("jobs", t.address, "--removed", "--limit", "200")} == waiting
+
+
+@on("bunqueue", "onceover")
+def test_remove_all_finds_every_large_job(t):
+    waiting = start_worker(t, total=7, data={"text": "x" * 600_000}, batches=(0, 2))
+    run(*in_queue(t, *REMOVE), code=3)
+    assert {row["id"] for row in copies(t.address)} == waiting
+
+
+@on("bunqueue")
+def test_a_queue_that_outruns_the_list_gets_a_warning(t):
+    def replace_jobs():
+        if next(pages) < 50:
+            t.server.wire.call("Drain", queue="q")
+            t.server.wire.call("PUSHB", queue="q", jobs=[{"data": n, "durable": True} for n in range(60)])
+
+    before_each_page(t, replace_jobs)
+    for command, code in [(["jobs", "--state", "waiting", "--limit", "5000"], 0), (REMOVE, 3)]:
+        pages = iter(range(1000))
+        contains(run(*in_queue(t, *command), code=code).stderr, "changed faster than they could be read")
