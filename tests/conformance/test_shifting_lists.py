@@ -16,7 +16,7 @@ def before_each_page(t, action):
     t.proxy.on_request = on_request
 
 
-def start_worker(t, total=120, data=None, batches=(2, 2, 2, 2)):
+def start_worker(t, total=120, data=None, batches=(2,) * 10):
     """Returns the IDs of the waiting jobs. A worker takes a batch of them before each page."""
     def work():
         for _ in range(next(sizes, 0)):
@@ -64,6 +64,19 @@ def test_a_queue_that_outruns_the_list_gets_a_warning(t):
             t.server.wire.call("PUSHB", queue="q", jobs=[{"data": n, "durable": True} for n in range(60)])
 
     before_each_page(t, replace_jobs)
-    for command, code in [(["jobs", "--state", "waiting", "--limit", "5000"], 0), (REMOVE, 3)]:
+    for command, code in [(["jobs", "--state", "waiting", "--limit", "5000"], 0), (["keys"], 0), (["keys", "--check"], 0), (REMOVE, 3)]:
         pages = iter(range(1000))
         contains(run(*in_queue(t, *command), code=code).stderr, "changed faster than they could be read")
+
+
+@on("bullmq", "bull")
+def test_a_job_that_is_deleted_between_its_size_and_its_payload_is_not_listed(t):
+    def on_request(chunk):
+        if b"$4\r\ndata\r" in chunk and b"HSTRLEN" not in chunk:
+            t.server.redis("LREM", "bull:q:wait", 0, deleted)
+            t.server.redis("DEL", f"bull:q:{deleted}")
+
+    deleted = t.server.add("q")
+    kept = t.server.add("q")
+    t.proxy.on_request = on_request
+    assert [row["id"] for row in rows(*in_queue(t, "jobs"))] == [kept]

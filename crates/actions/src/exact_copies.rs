@@ -113,7 +113,7 @@ async fn read_queue(backend: &dyn Backend, queue: &str) -> Result<Listing> {
     }
     let omissions = pages.omissions();
     if let Some(reasons) = incomplete_note(&omissions, "job") {
-        if omissions.iter().all(Omission::allows_change) {
+        if omissions.iter().all(Omission::is_busy_queue) {
             return Ok(Listing { jobs, gaps: page_starts, inexact });
         }
         let message = format!("{reasons} Nothing was changed, because --copies needs the complete list.");

@@ -56,13 +56,13 @@ impl Cache {
         self.omissions.get(&Source::Keys).is_some_and(Vec::is_empty) && self.limits.excess == Tally::default()
     }
 
-    /// Returns whether every queue and key that the user may read has been read.
+    /// Returns whether every queue and stuck key that the user may read has been read.
     pub fn has_whole_lists(&self) -> bool {
         let mut omissions =
             [Source::Keys, Source::Queues].into_iter().filter_map(|source| self.omissions.get(&source)).flatten();
         !self.has_failed()
             && self.limits.excess.stuck == 0
-            && omissions.all(|omission| matches!(omission, Omission::ForbiddenQueues { .. }))
+            && omissions.all(|omission| matches!(omission, Omission::ForbiddenQueues { .. } | Omission::BusyQueue(_)))
     }
 
     /// Warns that selecting all matching keys may not select all of those on the server.

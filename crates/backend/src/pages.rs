@@ -56,7 +56,7 @@ pub enum Omission {
     ForbiddenQueues { names: Vec<String> },
     /// The server has queues that this connection cannot read. The text says which, in complete sentences.
     HiddenQueues(String),
-    /// Jobs left this queue faster than its list could be read, so the list may lack jobs that stayed.
+    /// Jobs left this queue faster than its list could be read, so the list may lack jobs that stayed, but no stuck key.
     BusyQueue(QueueName),
     /// A sorted list has all rows, but some may come later than they should.
     ExactOrder,
@@ -78,8 +78,8 @@ pub enum Omission {
 }
 
 impl Omission {
-    /// Returns whether a change to all listed jobs may go ahead. A busy queue must not block it in an emergency.
-    pub fn allows_change(&self) -> bool {
+    /// Returns whether the only cause is heavy traffic, which must neither fail a check nor block a change.
+    pub fn is_busy_queue(&self) -> bool {
         matches!(self, Omission::BusyQueue(_))
     }
 

@@ -253,7 +253,7 @@ async fn find_all(backend: &dyn Backend, args: &ChangeOptions) -> Result<(Vec<Jo
         progress(&format!("{} Found {} jobs.", scan_progress(page.scanned, page.total), found.len()));
     }
     if let Some(reasons) = pages.incomplete_note() {
-        if !pages.omissions().iter().all(Omission::allows_change) {
+        if !pages.omissions().iter().all(Omission::is_busy_queue) {
             let message = format!("{reasons} Nothing was changed, because --all needs the complete list.");
             return Err(Error::new(ErrorKind::Other, message));
         }

@@ -6,7 +6,9 @@ use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress};
 use onceover_actions::queues as actions;
 use onceover_activity::saved::Archive;
 use onceover_args::queue::{CleanOptions, QueueOptions};
-use onceover_backend::{Backend, Capability, Cleaned, Cleanup, Error, ErrorKind, Guarded, Intent, Queue, SetPaused};
+use onceover_backend::{
+    Backend, Capability, Cleaned, Cleanup, Error, ErrorKind, Guarded, Intent, JobState, Queue, SetPaused,
+};
 use onceover_views::changes::job_names::ids_sentence;
 use serde_json::json;
 
@@ -89,6 +91,9 @@ pub async fn clean(
     }));
     print_result(args.json, &row);
     note(actions::clean_summary(state, &cleaned));
+    if cleaned.skipped > cleaned.removed && matches!(state, JobState::Waiting | JobState::Prioritized) {
+        note("If workers are taking the jobs first, pause the queue and clean it again.");
+    }
     Ok(match cleaned {
         Cleaned { error: Some(_), .. } => FAILURE,
         Cleaned { removed: 0, skipped: 1.., .. } => CHANGED,

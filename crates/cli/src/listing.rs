@@ -130,6 +130,7 @@ impl<'a, T> Listing<'a, T> {
                     | Omission::ForbiddenQueues { .. }
                     | Omission::WrongType { .. }
                     | Omission::Outdated
+                    | Omission::BusyQueue(_)
                     | Omission::HiddenQueues(_)
             )
         };

@@ -16,8 +16,8 @@ pub struct Erasure {
 }
 
 impl Erasure {
-    /// Selects no copy that is saved later.
-    /// Keeps the listed copies that only a start time links to this server, unless the user has named their change.
+    /// Keeps the listed copies that only a start time links to this server, unless the user has named their change. Also keeps
+    /// every copy that is saved later.
     pub fn plan(archive: &Archive, mut selection: Selection) -> Result<Erasure> {
         let count = |selection: &Selection| archive.count(selection).map_err(storage);
         selection.number_max = Some(archive.last_number().map_err(storage)?);
@@ -39,7 +39,8 @@ impl Erasure {
         let unverified = count(&unverified)?;
         if unverified > 0 {
             warnings.push(format!(
-                "This erases {} from an unverified server. The server may have restarted, or its address may now lead to another one.",
+                "The copies to erase include {} from an unverified server. The server may have restarted, or its address may now \
+                 lead to another one.",
                 plural(unverified, "saved job")
             ));
         }

@@ -161,12 +161,7 @@ impl Jobs {
         let (mut jobs, mut unsearched) = (Vec::new(), 0);
         let skip_data = self.query.skip_data && self.query.search.as_ref().is_none_or(|search| !search.reads_data());
         let mut rows = read(conn, keyspace, &ids, *state, skip_data, self.query.data_bytes_max).await?;
-        if rows.iter().any(|job| job.state == JobState::Gone) {
-            // A job that was removed in the meantime is no longer in the collection either.
-            let remaining = read_entries(conn, keyspace, name, *order, &self.cursor).await?;
-            let remaining: HashSet<String> = remaining.iter().filter_map(|(id, _)| text(id)).collect();
-            rows.retain(|job| job.state != JobState::Gone || remaining.contains(&job.id));
-        }
+        drop_removed(&mut rows, read_entries(conn, keyspace, name, *order, &self.cursor)).await?;
         if self.query.with_options {
             crate::layout::listed_options::read(conn, keyspace, &mut rows).await?;
         }
@@ -217,6 +212,20 @@ pub async fn read_entries(
     cursor: &ListCursor,
 ) -> Result<Vec<(Value, Option<String>)>, Error> {
     read_range(conn, keyspace, collection, order, cursor.offset(BATCH_SIZE) as isize, BATCH_SIZE).await
+}
+
+/// Drops the jobs that were deleted while they were read. Unlike an ID without a job, they are missing when `reread` reads their page again.
+pub async fn drop_removed(
+    rows: &mut Vec<Job>,
+    reread: impl Future<Output = Result<Vec<(Value, Option<String>)>, Error>>,
+) -> Result<(), Error> {
+    // The name and payload are read one round trip after the other fields.
+    let is_missing = |job: &Job| job.state == JobState::Gone || (job.name.is_empty() && job.data.text() == Some(""));
+    if rows.iter().any(is_missing) {
+        let remaining: HashSet<String> = reread.await?.iter().filter_map(|(id, _)| text(id)).collect();
+        rows.retain(|job| !is_missing(job) || remaining.contains(&job.id));
+    }
+    Ok(())
 }
 
 /// Returns the values by which a [`ListCursor`] recognizes entries.

@@ -1,6 +1,6 @@
 //! Lists the jobs that a cleanup selects, oldest first.
 
-use crate::jobs::job_list::{Order, gone, identities, read_entries, row};
+use crate::jobs::job_list::{Order, drop_removed, gone, identities, read_entries, row};
 use crate::layout::fields::{self, Selection};
 use crate::layout::flavor;
 use crate::queues::counts::is_marker;
@@ -66,6 +66,7 @@ impl Pages<Job> for OldJobs {
             self.cleanup.state == JobState::Waiting && flavor::of(&conn, &self.keyspace).await? == Flavor::BullMq;
         let ids = entries.iter().filter_map(|(id, _)| text(id)).filter(|id| !has_markers || !is_marker(id));
         let mut rows = self.read(&conn, &ids.collect::<Vec<_>>()).await?;
+        drop_removed(&mut rows, read_entries(&conn, &self.keyspace, name, order, &self.cursor)).await?;
         rows.retain(|job| self.is_old(job));
         self.scanned += entries.len() as u64;
         self.cursor.advance(&identities, BATCH_SIZE);

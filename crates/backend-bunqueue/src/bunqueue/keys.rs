@@ -2,11 +2,12 @@
 //! unfinished jobs finds them all.
 
 use super::postgres;
+use crate::packed::pack;
 use crate::{Client, DEPENDENCIES_MAX, JobList, Row, parse, refresh_limit};
 use onceover_backend::{
     Error, ErrorKind, JobState, Key, KeyKind, Omission, Owner, Page, Pages, QueueName, async_trait,
 };
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::{HashSet, VecDeque};
 
 /// The keys of one queue, or of all queues.
@@ -32,9 +33,8 @@ impl Pages<Key> for KeyPages {
             self.lists.retain(|list| !list.is_at_end());
             if let Some(list) = self.lists.front_mut() {
                 self.jobs = list.next().await?;
-                // Only the key of a waiting parent can be stuck, and a queue that is merely busy must pass a check.
-                if list.is_at_end() && list.state() == JobState::WaitingChildren {
-                    self.gaps.extend(list.omission());
+                if list.is_at_end() {
+                    self.gaps.extend(key_gaps(list));
                 }
                 self.scanned += self.jobs.len() as u64;
             } else if !self.start_next_queue().await? {
@@ -81,19 +81,36 @@ impl KeyPages {
     }
 
     async fn look_up_keys(&mut self) -> Result<Vec<Key>, Error> {
-        let (mut keys, mut names, mut clock) = (Vec::new(), HashSet::new(), None);
+        let mut names = HashSet::new();
+        let mut lookups = Vec::new();
         for row in &self.jobs {
             let Some(key) = &row.job.key else { continue };
             // Several jobs can have the same key, but only one holds it.
             let name = (row.job.queue.clone(), key.clone());
-            if self.returned.contains(&name) || !names.insert(name) {
-                continue;
+            if !self.returned.contains(&name) && names.insert(name) {
+                lookups.push((row, key));
             }
-            let now = match clock {
-                Some(now) => now,
-                None => *clock.insert(self.client.now().await?),
+        }
+        if lookups.is_empty() {
+            self.jobs.clear();
+            return Ok(Vec::new());
+        }
+        // This request also reconnects, which `send_all` does not.
+        let now = self.client.now().await?;
+        // One round trip per page lets the list keep ahead of the workers.
+        let requests: Vec<_> =
+            lookups.iter().map(|(row, key)| pack(&owner_request(&row.job.queue.name, key))).collect();
+        let requests: Vec<&[u8]> = requests.iter().map(|request| &request[..]).collect();
+        let responses = self.client.connection().send_all(&requests, &|| false).await;
+        let mut responses = responses.unwrap_or_default().into_iter();
+        let mut keys = Vec::new();
+        for (row, key) in lookups {
+            let id = match responses.next().flatten() {
+                Some(response) => parse::string(&response?["data"]["jobId"]),
+                // A single request waits for the rate limit, and reports a connection that stays lost.
+                None => owner_id(&self.client, &row.job.queue.name, key).await?,
             };
-            let mut owner = match owner_id(&self.client, &row.job.queue.name, key).await? {
+            let mut owner = match id {
                 Some(id) if id == row.job.id => Some(row.clone()),
                 Some(id) => self.client.row(&id).await?,
                 None => None,
@@ -112,6 +129,15 @@ impl KeyPages {
         self.jobs.clear();
         Ok(keys)
     }
+}
+
+/// Only the key of a waiting parent can be stuck, so only a gap among those jobs fails a check.
+fn key_gaps(list: &JobList) -> Option<Omission> {
+    if list.state() != JobState::WaitingChildren {
+        return list.omission();
+    }
+    let error = list.require_no_gaps().err()?;
+    Some(Omission::Unreadable { part: "some waiting parents".to_owned(), error })
 }
 
 /// Returns a key with its current owner, or `None` if the key is free.
@@ -188,8 +214,11 @@ pub async fn confirm(client: &Client, row: &Row, now: i64) -> Result<Option<Key>
 }
 
 pub async fn owner_id(client: &Client, queue: &str, key: &str) -> Result<Option<String>, Error> {
-    let request = json!({ "cmd": "GetDeduplicationJobId", "queue": queue, "deduplicationId": key });
-    Ok(parse::string(&client.connection().query(request).await?["data"]["jobId"]))
+    Ok(parse::string(&client.connection().query(owner_request(queue, key)).await?["data"]["jobId"]))
+}
+
+fn owner_request(queue: &str, key: &str) -> Value {
+    json!({ "cmd": "GetDeduplicationJobId", "queue": queue, "deduplicationId": key })
 }
 
 async fn held_key(client: &Client, owner: &Row, key: &str, now: i64) -> Result<Option<Key>, Error> {

@@ -34,7 +34,8 @@ pub async fn exit_code<T>(
     }
     let missing = missing_queue(backend, queue, list.other_data.is_some()).await?;
     missing.iter().for_each(|text| terminal::warn(text));
-    Ok(if found.is_doubtful || missing.is_some() || list.incomplete_note().is_some() { FAILURE } else { 0 })
+    let is_incomplete = list.omissions().iter().any(|omission| !omission.is_busy_queue());
+    Ok(if found.is_doubtful || missing.is_some() || is_incomplete { FAILURE } else { 0 })
 }
 
 /// Says that a list has not found the queues that it was meant to check.

@@ -212,6 +212,7 @@ impl Checker<'_> {
         }
         self.report.is_outdated |= list.is_outdated();
         let mut omissions = list.omissions();
+        omissions.retain(|omission| !omission.is_busy_queue());
         omissions.retain_mut(|omission| {
             let Omission::ForbiddenQueues { names } = omission else { return true };
             names.retain(|name| is_selected(self.options, &QueueName::from_redis_id(name)));

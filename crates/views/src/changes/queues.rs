@@ -7,7 +7,7 @@ use crate::text::words::{code, count, plural, queue_name, state_name, state_word
 use onceover_engine::model::job_state::CleanState;
 
 /// Why a cleanup keeps an old job.
-pub const STILL_NEEDED: &str = "a flow, a schedule, a group or a deferred add still needs";
+pub const STILL_NEEDED: &str = "a flow, a schedule, a group, a deferred add or a worker still needs";
 
 /// Returns sentences, each with a leading space, about the jobs that a plan left out and those that had changed.
 pub fn leftover_note(kept: u64, changed: u64) -> String {
