@@ -1,7 +1,7 @@
 """Lists are read by offset, and must not miss a job when a worker takes an earlier one."""
 import pytest
 
-from conformance.test_saved_jobs import SERVERS, copies, in_queue, on, rows, run
+from conformance.test_saved_jobs import SERVERS, in_queue, on, rows, run
 from kit.assertions import contains
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
@@ -52,8 +52,8 @@ def test_clean_removes_every_remaining_job(t):
 @on("bunqueue", "onceover")
 def test_remove_all_finds_every_large_job(t):
     waiting = start_worker(t, total=7, data={"text": "x" * 600_000}, batches=(0, 2))
-    run(*in_queue(t, *REMOVE), code=3)
-    assert {row["id"] for row in copies(t.address)} == waiting
+    change = run(*in_queue(t, *REMOVE), code=3).stderr.split()[-1]
+    assert {row["id"] for row in rows("jobs", t.address, "--removed", "--change", change)} == waiting
 
 
 @on("bunqueue")

@@ -101,7 +101,7 @@ pub async fn find(backend: &dyn Backend, queue: &str, limits: Limits, mut visit:
     let mut jobs = 0;
     let mut bytes = 0;
     while let Some(page) = pages.next().await? {
-        for job in page.rows {
+        for job in page.rows.into_iter().take(limits.jobs - jobs) {
             jobs += 1;
             bytes += job.data.known_text().len();
             if QUEUED.contains(&job.state) {
