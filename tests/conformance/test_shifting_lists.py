@@ -61,7 +61,7 @@ def test_a_queue_that_outruns_the_list_gets_a_warning(t):
     def replace_jobs():
         if next(pages) < 50:
             t.server.wire.call("Drain", queue="q")
-            t.server.wire.call("PUSHB", queue="q", jobs=[{"data": n, "durable": True} for n in range(60)])
+            t.server.wire.call("PUSHB", queue="q", jobs=[{"data": n} for n in range(60)])
 
     before_each_page(t, replace_jobs)
     for command, code in [(["jobs", "--state", "waiting", "--limit", "5000"], 0), (["keys"], 0), (["keys", "--check"], 0), (REMOVE, 3)]:
