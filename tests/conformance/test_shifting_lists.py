@@ -1,8 +1,10 @@
 """Lists are read by offset, and must not miss a job when a worker takes an earlier one."""
 import pytest
 
+from conformance.drivers import TOKEN
 from conformance.test_saved_jobs import SERVERS, in_queue, on, rows, run
 from kit.assertions import contains
+from kit.proxy import Relay
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
 REMOVE = ["remove", "--all", "--state", "waiting", "--yes"]
@@ -80,3 +82,19 @@ def test_a_job_that_is_deleted_between_its_size_and_its_payload_is_not_listed(t)
     kept = t.server.add("q")
     t.proxy.on_request = on_request
     assert [row["id"] for row in rows(*in_queue(t, "jobs"))] == [kept]
+
+
+@on("onceover")
+@pytest.mark.parametrize(("command", "code"), [(["jobs", "--state", "waiting-children", "--limit", "1200"], 0), (["keys", "--check"], 1)])
+def test_gaps_are_reported_at_a_limit_and_among_parents(t, command, code):
+    def renew_every_page(request, forward):
+        if request["cmd"] != "GetJobs" or request["state"] != ["waiting-children"]:
+            return forward(request)
+        size = request["limit"] if request["offset"] < 1000 else 0
+        return {"ok": True, "jobs": [parent | {"id": f"p{next(numbers)}"} for _ in range(size)]}
+
+    numbers = iter(range(100_000))
+    parent = t.server.wire.call("GetJob", id=t.server.add("q", dependsOn=[t.server.add("other")]))["job"]
+    with Relay(t.server.port, renew_every_page) as relay:
+        done = run(command[0], relay.url, "--queue", "q", *command[1:], code=code, AUTH_TOKENS=TOKEN)
+    contains(done.stderr, "faster than they")

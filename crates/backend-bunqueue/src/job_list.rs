@@ -93,16 +93,21 @@ impl JobList {
         self.uses_cache = false;
     }
 
-    pub fn state(&self) -> JobState {
-        self.id.state
-    }
-
     pub fn is_at_end(&self) -> bool {
         self.cursor.is_at_end()
     }
 
     pub fn omission(&self) -> Option<Omission> {
         self.cursor.omission(parse::queue(&self.id.queue))
+    }
+
+    /// Describes the gaps for a list of keys or job IDs. Only those of waiting parents can be stuck, so only that state fails a check.
+    pub fn key_omission(&self) -> Option<Omission> {
+        if self.id.state != JobState::WaitingChildren {
+            return self.omission();
+        }
+        let error = self.require_no_gaps().err()?;
+        Some(Omission::Unreadable { part: "some waiting parents".to_owned(), error })
     }
 
     /// Fails if the list may have missed a job.

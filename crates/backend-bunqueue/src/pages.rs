@@ -60,9 +60,7 @@ impl Pages<Job> for JobPages {
         }
         let Some(list) = &mut self.list else { return Ok(None) };
         let mut rows = list.next().await?;
-        if list.is_at_end() {
-            self.gaps.extend(list.omission());
-        }
+        self.gaps.extend(list.omission().filter(|gap| !self.gaps.contains(gap)));
         self.scanned += rows.len() as u64;
         rows.retain(|row| self.query.decide(&row.job) == Some(true) && self.returned.insert(row.job.id.clone()));
         Ok(Some(Page {

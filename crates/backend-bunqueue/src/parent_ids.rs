@@ -20,6 +20,7 @@ pub struct WithParentIds {
     /// The current queue's parents.
     list: Option<(JobList, RowLimit)>,
     limits: OmissionLog,
+    gaps: Vec<Omission>,
     unchecked: Vec<Row>,
 }
 
@@ -35,6 +36,7 @@ impl WithParentIds {
             queues: None,
             list: None,
             limits: OmissionLog::default(),
+            gaps: Vec::new(),
             unchecked: Vec::new(),
         }
     }
@@ -50,6 +52,7 @@ impl WithParentIds {
         match &mut self.list {
             Some((list, limit)) if !list.is_at_end() && !limit.is_exceeded() => {
                 self.unchecked = list.next().await?;
+                self.gaps.extend(list.key_omission().filter(|gap| !self.gaps.contains(gap)));
                 limit.apply(&mut self.unchecked);
                 self.unchecked.retain(|row| row.has_custom_id);
             }
@@ -87,6 +90,6 @@ impl Pages<Key> for WithParentIds {
     }
 
     fn omissions(&self) -> Vec<Omission> {
-        [self.keys.omissions(), self.limits.omissions()].concat()
+        [self.keys.omissions(), self.limits.omissions(), self.gaps.clone()].concat()
     }
 }

@@ -178,8 +178,9 @@ impl Jobs {
         self.scanned += ids.len() as u64;
         self.unsearched += unsearched;
         self.cursor.advance(&identities, BATCH_SIZE);
+        self.gaps.extend(self.cursor.omission(keyspace.queue()).filter(|gap| !self.gaps.contains(gap)));
         if self.cursor.is_at_end() {
-            self.gaps.extend(std::mem::take(&mut self.cursor).omission(keyspace.queue()));
+            self.cursor = ListCursor::default();
             self.collection = Some(collection + 1);
         }
         jobs.retain(|job| self.reported.insert(job.id.clone()));

@@ -33,9 +33,7 @@ impl Pages<Key> for KeyPages {
             self.lists.retain(|list| !list.is_at_end());
             if let Some(list) = self.lists.front_mut() {
                 self.jobs = list.next().await?;
-                if list.is_at_end() {
-                    self.gaps.extend(key_gaps(list));
-                }
+                self.gaps.extend(list.key_omission().filter(|gap| !self.gaps.contains(gap)));
                 self.scanned += self.jobs.len() as u64;
             } else if !self.start_next_queue().await? {
                 return Ok(None);
@@ -129,15 +127,6 @@ impl KeyPages {
         self.jobs.clear();
         Ok(keys)
     }
-}
-
-/// Only the key of a waiting parent can be stuck, so only a gap among those jobs fails a check.
-fn key_gaps(list: &JobList) -> Option<Omission> {
-    if list.state() != JobState::WaitingChildren {
-        return list.omission();
-    }
-    let error = list.require_no_gaps().err()?;
-    Some(Omission::Unreadable { part: "some waiting parents".to_owned(), error })
 }
 
 /// Returns a key with its current owner, or `None` if the key is free.
