@@ -41,6 +41,17 @@ fn a_new_database_has_the_application_id_and_is_private() {
 }
 
 #[test]
+fn a_commit_fails_if_a_read_has_rolled_back_its_transaction() {
+    let folder = TempDir::new();
+    let mut store = SqliteStore::open(&folder.path().join("onceover.db")).unwrap();
+    for (failing_read, can_commit) in [("ROLLBACK; SELECT missing", false), ("SELECT missing", true)] {
+        store.begin().unwrap();
+        store.run_read(|| store.conn.execute_batch(failing_read)).unwrap_err();
+        assert_eq!(store.commit_rows(false, &mut |_| Ok(())).is_ok(), can_commit);
+    }
+}
+
+#[test]
 fn closing_leaves_one_file_and_the_lock_file() {
     let folder = TempDir::new();
     let mut store = SqliteStore::open(&folder.file()).unwrap();
