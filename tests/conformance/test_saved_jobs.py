@@ -349,6 +349,8 @@ def test_a_read_only_connection_replays_locally(t):
     confirm(t, "replayLocally", id=copy)
     assert t.refusal("bringBack", id=copy, plan=t.rpc("bringBackPreview", id=copy)["plan"]) == "lookingOnly"
     assert [(row["data"], row["state"]) for row in rows("jobs", "--port", t.host.port)] == [({"to": "ada"}, "waiting")] * 3
+    replays = [entry["summary"] for entry in rows("activity") if entry["summary"].startswith("Replayed")]
+    assert [(f":{t.proxy.port}" in summary, TOKEN in summary) for summary in replays] == [(True, False)] * 3
 
 
 @on("bullmq", "bunqueue", "onceover")

@@ -136,8 +136,10 @@ impl Change {
         Change::many(Verb::new("replay", "Bring back", "Brought back"), "removed job").in_queue(queue).confidential()
     }
 
-    pub fn replay_locally(job: &str) -> Change {
-        Change::named(Verb::new("replay", "Replay", "Replayed"), "another server's job", job).confidential()
+    /// `source` is the address of the job's server, without credentials.
+    pub fn replay_locally(job: &str, source: &str) -> Change {
+        let object = format!("job {} from {source}", quoted(job));
+        Change::new(Verb::new("replay", "Replay", "Replayed"), object).with_target(job).confidential()
     }
 
     pub fn erase_saved(queue: Option<&str>) -> Change {

@@ -195,7 +195,9 @@ pub fn describe(operation: &Operation) -> Option<Change> {
             Change::bring_back(options.queue.as_deref()).with_target(options.id.as_ref().or(options.change.as_ref())?)
         }
         Operation::EraseSaved(options) => Change::erase_saved(options.queue.as_deref()),
-        Operation::ReplayLocally(options) => Change::replay_locally(&options.id).in_queue(&*options.queue),
+        Operation::ReplayLocally(options) => {
+            Change::replay_locally(&options.id, &options.source.to_string()).in_queue(&*options.queue)
+        }
         Operation::Recover(options) => Change::replay_many(Some(&options.queue)),
         Operation::Add(options, _) => Change::add(&options.queue),
         Operation::SetPaused(options, is_paused) => Change::set_paused(&options.queue, *is_paused),

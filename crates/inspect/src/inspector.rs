@@ -213,13 +213,11 @@ impl Inspector {
 
     /// Starts the activity log's entry for a request, if it is a change.
     fn start_recording(&self, at: Option<&str>, request: &Request, archive: &Arc<Archive>) -> Option<Recording> {
-        let at = if matches!(request, Request::Saved(SavedRequest::ReplayLocally { .. })) { None } else { at };
-        let change = activity::describe(request, at.is_some())?;
         // A script may send an address with its password. One that is invalid cannot be open.
-        let server = match at {
-            Some(address) => Server::remote(ServerUrl::parse(address).ok()?),
-            None => self.logged_server(),
-        };
+        let remote = at.map(ServerUrl::parse).transpose().ok()?;
+        let change = activity::describe(request, remote.as_ref())?;
+        let at = if matches!(request, Request::Saved(SavedRequest::ReplayLocally { .. })) { None } else { at };
+        let server = at.and(remote).map_or_else(|| self.logged_server(), Server::remote);
         let recording = self.activity.record(server, change).with_archive(archive);
         if let Some(connection) = at.and_then(|address| self.connections.get(address).ok()) {
             recording.resolve_queue(|name| connection.cache().names.find(name).map(QueueName::short));

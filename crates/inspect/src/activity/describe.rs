@@ -16,14 +16,14 @@ use std::path::Path;
 const RESTORE_KEYS: Verb = Verb::new("restore-keys", "Restore", "Restored");
 
 /// Returns the change that a request makes on a server, if it makes one.
-pub fn describe(request: &Request, is_remote: bool) -> Option<Change> {
+pub fn describe(request: &Request, remote: Option<&ServerUrl>) -> Option<Change> {
     match request {
         Request::QueueQuery(_) | Request::BrokerQuery(_) | Request::App(_) | Request::Activity(_) => None,
-        Request::QueueAction(action) => queue_action(action, is_remote),
+        Request::QueueAction(action) => queue_action(action, remote.is_some()),
         Request::BrokerAction(action) => broker_action(action),
         Request::Connection(request) => connection_request(request),
         Request::Saved(SavedRequest::BringBack { id }) => Some(Change::bring_back(None).with_target(id)),
-        Request::Saved(SavedRequest::ReplayLocally { id }) => Some(Change::replay_locally(id)),
+        Request::Saved(SavedRequest::ReplayLocally { id }) => Some(Change::replay_locally(id, &remote?.to_string())),
         Request::Saved(SavedRequest::EraseSavedJobs { queue, .. }) => Some(Change::erase_saved(queue.as_deref())),
         Request::Saved(
             SavedRequest::SavedCopy { .. }
