@@ -64,6 +64,8 @@ const ACTIONS = {
   /** Adds `count` jobs with each of the options. */
   many: async (queue, { count, options }) => void (await queue.addBulk(options.flatMap(opts => Array(count).fill({ name: 'ship', data: {}, opts })))),
   promote: async (queue, { id }) => void (await (await queue.getJob(id)).promote()),
+  prioritize: async (queue, { id, priority }) => void (await (await queue.getJob(id)).changePriority({ priority })),
+  update: async (queue, { id, data }) => void (await (await queue.getJob(id)).updateData(data)),
   requeue: async (queue, { id }) => void (await (await queue.getJob(id)).moveToWait('maker')),
   progress: async (queue, { id, value }) => void (await (await queue.getJob(id)).updateProgress(value)),
   remove: async (queue, { id }) => void (await (await queue.getJob(id)).remove()),

@@ -4,6 +4,7 @@ import pytest
 from conformance.drivers import TOKEN
 from conformance.test_saved_jobs import SERVERS, in_queue, on, rows, run
 from kit.assertions import contains
+from kit.prompt import Prompt
 from kit.proxy import Relay
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
@@ -98,3 +99,15 @@ def test_gaps_are_reported_at_a_limit_and_among_parents(t, command, code):
     with Relay(t.server.port, renew_every_page) as relay:
         done = run(command[0], relay.url, "--queue", "q", *command[1:], code=code, AUTH_TOKENS=TOKEN)
     contains(done.stderr, "faster than they")
+
+
+@on("bullmq", "onceover")
+@pytest.mark.parametrize("command", [["remove", "--all"], ["clean"]], ids=["remove", "clean"])
+@pytest.mark.parametrize(("taken", "is_advised"), [(1, False), (3, True)])
+def test_a_pause_is_advised_if_workers_take_most_jobs_first(t, command, taken, is_advised):
+    for _ in range(4):
+        t.server.add("q")
+    prompt = Prompt(*in_queue(t, *command, "--state", "waiting"))
+    for _ in range(taken):
+        t.server.complete("q", t.server.take("q"))
+    assert ("pause the queue" in prompt.confirm()[2]) == is_advised

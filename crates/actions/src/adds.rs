@@ -159,6 +159,9 @@ impl Warnings {
         {
             *last += &format!(" {}", copies.text);
         }
+        if plan.prediction.has_unchecked_dependents {
+            losses.push(Consequence::UncheckedDependents.to_string());
+        }
         // The status and the age of the original add say nothing about a new payload.
         let status =
             if plan.has_new_payload { StatusReport::default() } else { original_status(backend, plan).await? };

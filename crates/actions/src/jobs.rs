@@ -1,6 +1,7 @@
 //! Retries, promotes and removes jobs.
 
-use crate::report::stop_note;
+use crate::queues::pause_advice;
+use crate::report::{SkipReason, stop_note};
 use crate::{ActionError, Report, redis_name};
 use onceover_backend::{
     Backend, ChangeJobs, Error, Guarded, Job, JobAction, JobChange, JobDetail, JobLinks, JobState, Outcome, Plan,
@@ -120,6 +121,11 @@ pub(crate) fn summary_with_missing(report: &Report<Job>, change: JobChange, miss
     text += &report.unknown_note("job");
     if let Some(error) = &report.error {
         text += &stop_note(error);
+    } else if change == JobChange::Remove {
+        let mut stale = report.skipped.iter().filter(|(_, reason)| *reason == SkipReason::Stale).peekable();
+        if let Some((job, _)) = stale.peek() {
+            text += pause_advice(job.state, report.applied.len() as u64, stale.count() as u64);
+        }
     }
     text
 }

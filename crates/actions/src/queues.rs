@@ -6,6 +6,7 @@ use onceover_activity::Change;
 use onceover_backend::{Backend, CleanJobs, Cleaned, Cleanup, Error, ErrorKind, JobState, Queue};
 use onceover_views::changes::queues::{STILL_NEEDED, leftover_note};
 use onceover_views::text::key::millis;
+use onceover_views::text::plan::{joined, notes};
 use onceover_views::text::words::{exact_duration, plural};
 
 /// Reads a queue in order to change it. Also returns a warning if the server does not list the queue.
@@ -69,6 +70,19 @@ pub fn clean_preview(plan: &CleanJobs, age_ms: u64) -> String {
     format!("{selected} will be removed.{keys}{}{more}", kept.unwrap_or_default())
 }
 
+/// Describes what a cleanup may do to other work.
+pub fn clean_warning(plan: &CleanJobs) -> Option<String> {
+    joined(notes(&plan.targets, &[], |job| job.id.clone()))
+}
+
+/// Returns advice, with a leading space, if workers may have taken most jobs of a removal first.
+pub(crate) fn pause_advice(state: JobState, removed: u64, changed: u64) -> &'static str {
+    if changed > removed.max(1) && matches!(state, JobState::Waiting | JobState::Prioritized) {
+        return " If workers are taking the jobs first, pause the queue and try again.";
+    }
+    ""
+}
+
 /// Summarizes a cleanup, including the error that stopped it.
 pub fn clean_summary(state: JobState, cleaned: &Cleaned) -> String {
     let removed = plural(cleaned.removed, &format!("{} job", state.as_str()));
@@ -76,6 +90,6 @@ pub fn clean_summary(state: JobState, cleaned: &Cleaned) -> String {
     match &cleaned.error {
         Some(error) if error.kind == ErrorKind::Unconfirmed => format!("{text} More may have been removed. {error}"),
         Some(error) => text + &stop_note(error),
-        None => text,
+        None => text + pause_advice(state, cleaned.removed, cleaned.skipped),
     }
 }

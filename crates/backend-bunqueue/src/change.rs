@@ -82,8 +82,11 @@ impl Client {
         let checkpoint = self.connection.checkpoint();
         // bunqueue's lists and `GetJob` do not report the same options.
         let links = |job: &Job| RowLinks { options: None, ..job.links.clone() };
+        // After a failed attempt, only its lists still have the start time.
+        let started_at =
+            |job: &Job| job.started_at.filter(|_| self.kind != ServerKind::Bunqueue || !job.state.is_unfinished());
         let is_same =
-            |now: &Job| (&now.version, now.started_at, links(now)) == (&job.version, job.started_at, links(job));
+            |now: &Job| (&now.version, started_at(now), links(now)) == (&job.version, started_at(job), links(job));
         let Some(checked) = parse::job(&record).filter(|now| is_same(now) && now.may_have_data_of(job)) else {
             return Ok(Outcome::Stale);
         };

@@ -22,10 +22,17 @@ const SEARCH_MAX_AGE: Duration = Duration::from_secs(10);
 /// The IDs of the waiting parents that depend on each job.
 type Awaited = HashMap<String, Vec<String>>;
 
+#[derive(Default)]
+struct ParentSearch {
+    awaited: Awaited,
+    /// The search stopped at its limit, or a list changed too fast to be read.
+    is_incomplete: bool,
+}
+
 /// Recent results that were expensive to read.
 #[derive(Default)]
 pub struct LinkCache {
-    awaited: Mutex<Option<(Arc<Awaited>, Instant)>>,
+    awaited: Mutex<Option<(Arc<ParentSearch>, Instant)>>,
     result_readers: Mutex<Option<(Option<Arc<Awaited>>, Instant)>>,
     /// The ID, version and links of the last job that was checked for a replay. Its record can be large.
     replay: Mutex<Option<(String, String, JobLinks)>>,
@@ -42,7 +49,8 @@ impl Client {
             |job: &Job| is_retry && job.state == JobState::Completed && self.kind() == ServerKind::Bunqueue;
         let is_removal = actions.iter().any(|action| action.is_removal());
         let needs_search = jobs.iter().any(|job| (is_removal && can_be_awaited(job)) || can_withdraw(job));
-        let awaited = if needs_search { self.awaited_jobs().await? } else { Arc::default() };
+        let search = if needs_search { self.awaited_jobs().await? } else { Arc::default() };
+        let awaited = &search.awaited;
         let mut links = Vec::with_capacity(jobs.len());
         for job in jobs {
             let mut found = if actions.contains(&JobAction::Replay) {
@@ -72,6 +80,9 @@ impl Client {
                 }
                 parents => parents.is_some(),
             };
+            if search.is_incomplete && !is_awaited && job.state != JobState::Completed {
+                found.consequences.push(Consequence::UncheckedDependents);
+            }
             found.has_dependents = needs_search.then(|| awaited.contains_key(&job.id));
             links.push(JobLinks { is_locked: job.state == JobState::Active, is_awaited, ..found });
         }
@@ -80,7 +91,7 @@ impl Client {
 
     /// Implements [`Backend::waiting_parents`](onceover_backend::Backend::waiting_parents).
     pub async fn waiting_parents(&self, jobs: &[Job]) -> Result<Vec<Vec<WaitingParent>>, Error> {
-        let awaited = self.awaited_jobs().await?;
+        let awaited = &self.awaited_jobs().await?.awaited;
         let mut found = Vec::with_capacity(jobs.len());
         for job in jobs {
             let mut parents = Vec::new();
@@ -108,7 +119,7 @@ impl Client {
 
     /// Implements [`Backend::dependents`](onceover_backend::Backend::dependents).
     pub(crate) async fn dependents(&self, ids: &[String]) -> Result<Vec<Vec<String>>, Error> {
-        let awaited = self.awaited_jobs().await?;
+        let awaited = &self.awaited_jobs().await?.awaited;
         Ok(ids.iter().map(|id| awaited.get(id).cloned().unwrap_or_default()).collect())
     }
 
@@ -209,35 +220,36 @@ impl Client {
     }
 
     /// Returns the IDs that the waiting parents in all queues depend on.
-    async fn awaited_jobs(&self) -> Result<Arc<Awaited>, Error> {
+    async fn awaited_jobs(&self) -> Result<Arc<ParentSearch>, Error> {
         let slot = || self.links.awaited.lock();
         let cached = slot().clone().filter(|(_, read_at)| read_at.elapsed() < SEARCH_MAX_AGE);
-        if let Some((awaited, _)) = cached {
-            return Ok(awaited);
+        if let Some((search, _)) = cached {
+            return Ok(search);
         }
         let queues = self.queue_names(None).await?;
         let state = JobState::WaitingChildren;
-        let mut awaited = Awaited::new();
+        let mut search = ParentSearch::default();
         let mut requests = queues.len();
         let mut parents = 0;
         for queue in queues {
             if self.job_counts(&queue.name).await?[state.as_str()].as_u64().unwrap_or(0) == 0 {
                 continue;
             }
-            let mut list = JobList::new(self.clone(), queue.name, state, false);
-            while !list.is_at_end() && parents < PARENTS_MAX {
+            let mut list = JobList::for_change(self.clone(), queue.name, state);
+            while !list.is_at_end() && parents <= PARENTS_MAX {
                 for Row { job, .. } in list.next().await? {
                     parents += 1;
                     for child in job.links.depends_on {
-                        awaited.entry(child).or_default().push(job.id.clone());
+                        search.awaited.entry(child).or_default().push(job.id.clone());
                     }
                 }
                 requests += 1;
             }
+            search.is_incomplete |= !list.is_at_end() || list.omission().is_some();
         }
-        let awaited = Arc::new(awaited);
-        *slot() = (requests > CHEAP_REQUESTS).then(|| (Arc::clone(&awaited), Instant::now()));
-        Ok(awaited)
+        let search = Arc::new(search);
+        *slot() = (requests > CHEAP_REQUESTS).then(|| (Arc::clone(&search), Instant::now()));
+        Ok(search)
     }
 }
 

@@ -13,6 +13,11 @@ pub enum Consequence {
     /// A removal leaves another job waiting for this one.
     #[strum(to_string = "Removing the job leaves the job that depends on it waiting forever.")]
     LeavesParentWaiting,
+    /// The search for the jobs that wait for this one was incomplete.
+    #[strum(
+        to_string = "Cannot check all dependencies, because the server's waiting parents are too many or change too fast. Any job with a removed job in its `dependsOn` will wait forever."
+    )]
+    UncheckedDependents,
     /// A removal ends the series that this job would continue.
     #[strum(to_string = "The job is the next run of a repeating job, so removing it stops all later runs.")]
     EndsSeries,
@@ -89,7 +94,8 @@ impl Consequence {
 
     /// Returns whether the change harms other jobs, so that a selection by state or filter skips it.
     fn affects_other_work(&self) -> bool {
-        !matches!(self, Consequence::EndsReplacing | Consequence::MayHaveSucceeded)
+        // Unchecked dependents concern every job on a server, so skipping those jobs would block all cleanups.
+        !matches!(self, Consequence::EndsReplacing | Consequence::MayHaveSucceeded | Consequence::UncheckedDependents)
     }
 
     /// Explains why a job that gained this consequence after the preview was skipped.
@@ -104,9 +110,10 @@ impl JobAction {
         let is_retry = self == JobAction::Change(JobChange::Retry);
         let applies = |consequence: &&Consequence| match consequence {
             Consequence::MayStillRun => self == JobAction::Change(JobChange::Requeue),
-            Consequence::DeletesDeferredAdd | Consequence::LeavesParentWaiting | Consequence::EndsSeries => {
-                self.is_removal()
-            }
+            Consequence::DeletesDeferredAdd
+            | Consequence::LeavesParentWaiting
+            | Consequence::UncheckedDependents
+            | Consequence::EndsSeries => self.is_removal(),
             Consequence::RunsTwice { .. }
             | Consequence::MayRunTwice { .. }
             | Consequence::EndsTtl { .. }

@@ -23,6 +23,8 @@ pub struct Prediction {
     /// Whether the add would replace the key's owner if it had `replace`.
     pub can_replace: bool,
     pub losses: Vec<Loss>,
+    /// Whether the add would delete a job that has [`Consequence::UncheckedDependents`].
+    pub has_unchecked_dependents: bool,
     /// When the job of a [`Loss::FinishedJob`] was added.
     pub finished_job_added_at: Option<i64>,
     /// See [`PreparedAdd::record`]. It supplies the decision, and more facts for its explanation.
@@ -171,14 +173,20 @@ impl Guarded {
         };
         let Some(held) = held.filter(Key::blocks_adds) else { return Ok(()) };
         let system = self.policy(queue).await?.system;
-        let owner = self.read_owner(system, &held).await?;
+        let (owner, consequences) = self.read_owner(system, &held).await?;
         prediction.meet_key(system, held, owner);
+        // An Onceover broker checks the dependents itself.
+        prediction.has_unchecked_dependents = self.system() == System::Bunqueue
+            && prediction.decision == DecisionCode::Replaced
+            && consequences.contains(&Consequence::UncheckedDependents);
         Ok(())
     }
 
-    async fn read_owner(&self, system: System, held: &Key) -> Result<KeyOwner> {
+    /// Also returns the consequences of removing the owner, if the decision needed its links.
+    async fn read_owner(&self, system: System, held: &Key) -> Result<(KeyOwner, Vec<Consequence>)> {
+        let mut consequences = Vec::new();
         let mut found = KeyOwner { state: JobState::Gone, is_awaited: false, has_deferred_add: held.has_deferred_add };
-        let Some(owner) = &held.owner else { return Ok(found) };
+        let Some(owner) = &held.owner else { return Ok((found, consequences)) };
         found.state = owner.state;
         let may_be_awaited = !system.is_on_redis() && owner.state.is_unfinished();
         // BullMQ treats a job that has reused the owner's ID as the owner.
@@ -186,11 +194,11 @@ impl Guarded {
             && let Some(detail) = self.job(&held.queue.to_string(), &owner.id).await?
         {
             found.state = detail.job.state;
-            let links = self.job_links(&[detail.job], &[JobAction::Change(JobChange::Remove)]).await?;
-            found.is_awaited = links
-                .iter()
-                .any(|links| links.is_awaited || links.consequences.contains(&Consequence::LeavesParentWaiting));
+            if let Some(links) = self.job_links(&[detail.job], &[JobAction::Change(JobChange::Remove)]).await?.pop() {
+                consequences = links.consequences;
+                found.is_awaited = links.is_awaited || consequences.contains(&Consequence::LeavesParentWaiting);
+            }
         }
-        Ok(found)
+        Ok((found, consequences))
     }
 }

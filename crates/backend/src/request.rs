@@ -31,7 +31,7 @@ pub struct AddRequest {
     pub job_added_at: Option<i64>,
     /// Makes the broker refuse the replay if it has just accepted another exclusive one of the same add.
     pub is_exclusive: bool,
-    /// On Redis, when the job becomes ready, whatever `delay` its options have.
+    /// Set only for a saved copy on Redis: when the job becomes ready, whatever `delay` its options have.
     pub due_at: Option<i64>,
     /// The [versions](crate::Writer::work_versions) of all the work that the add may delete. `None` sets no condition.
     pub may_delete: Option<Vec<String>>,

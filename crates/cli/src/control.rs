@@ -6,9 +6,7 @@ use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress};
 use onceover_actions::queues as actions;
 use onceover_activity::saved::Archive;
 use onceover_args::queue::{CleanOptions, QueueOptions};
-use onceover_backend::{
-    Backend, Capability, Cleaned, Cleanup, Error, ErrorKind, Guarded, Intent, JobState, Queue, SetPaused,
-};
+use onceover_backend::{Backend, Capability, Cleaned, Cleanup, Error, ErrorKind, Guarded, Intent, Queue, SetPaused};
 use onceover_views::changes::job_names::ids_sentence;
 use serde_json::json;
 
@@ -68,6 +66,9 @@ pub async fn clean(
         }
         note(actions::clean_preview(&plan, older_than_ms));
         note(ids_sentence(plan.targets.iter().map(|target| target.job.id.as_str())));
+        if let Some(warning) = actions::clean_warning(&plan) {
+            onceover_terminal::warn(&warning);
+        }
         print_forecast(backend, &*plan).await;
         if !args.yes && !is_confirmed("Remove the jobs?") {
             if cleaned.removed > 0 {
@@ -91,9 +92,6 @@ pub async fn clean(
     }));
     print_result(args.json, &row);
     note(actions::clean_summary(state, &cleaned));
-    if cleaned.skipped > cleaned.removed && matches!(state, JobState::Waiting | JobState::Prioritized) {
-        note("If workers are taking the jobs first, pause the queue and clean it again.");
-    }
     Ok(match cleaned {
         Cleaned { error: Some(_), .. } => FAILURE,
         Cleaned { removed: 0, skipped: 1.., .. } => CHANGED,

@@ -34,4 +34,8 @@ deleted: string,
 /**
  * Describes what will be kept.
  */
-kept: string, copies?: CopiesNote, };
+kept: string, copies?: CopiesNote, 
+/**
+ * Describes what the cleanup may do to other work.
+ */
+warning?: string, };

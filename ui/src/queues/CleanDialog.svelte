@@ -91,6 +91,7 @@
           {#if preview.value.copies}<dt>Copies:</dt>
             <dd><CopiesNote note={preview.value.copies} /></dd>{/if}
         </dl>
+        {#if preview.value.warning}<p class="warn"><Sentence text={preview.value.warning} /></p>{/if}
       {:else if error}<p class="bad"><Sentence text={error} /></p>
       {:else}<p>Counting…</p>{/if}
     </div>
@@ -102,6 +103,9 @@
   .preview {
     min-height: 66px;
     padding-top: var(--s1);
+  }
+  .warn {
+    margin-top: var(--s2);
   }
   dd {
     color: var(--text);

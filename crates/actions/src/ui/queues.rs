@@ -52,7 +52,8 @@ pub async fn clean(source: &dyn RowSource, plan_id: Option<&str>, request: Clean
     source.refresh(Applied::Clean(&queue, state)).await;
     let more = if has_more { " More jobs may be old enough. Clean again to remove them." } else { "" };
     let summary = clean::summary(&request.queue, cleaned.removed, cleaned.kept + cleaned.skipped);
-    let message = format!("{summary}{}{more}", leftover_note(cleaned.kept, cleaned.skipped));
+    let advice = actions::pause_advice(state, cleaned.removed, cleaned.skipped);
+    let message = format!("{summary}{}{more}{advice}", leftover_note(cleaned.kept, cleaned.skipped));
     let result = match cleaned.error {
         Some(_) => refused(RefusalCode::NotPossible, actions::clean_summary(state, &cleaned)),
         None if cleaned.removed == 0 && cleaned.skipped > 0 => refused(RefusalCode::Changed, message),
@@ -95,9 +96,13 @@ pub async fn clean_preview(source: &dyn RowSource, request: CleanRequest) -> Res
         CleanPlan::Oldest(plan) => forecast(backend, &**plan).await,
         CleanPlan::All(plan) => forecast(backend, &**plan).await,
     };
+    let warning = match &plan {
+        CleanPlan::Oldest(plan) => actions::clean_warning(plan),
+        CleanPlan::All(_) => None,
+    };
     let preview = clean::describe(&request, now, states.to_vec(), (jobs as u64, !has_more), kept);
     let plan = source.plans().cleanups.insert(Subject::clean(&request), jobs, plan);
-    Ok(CleanPreview { revision: source.snapshot().revision, plan, job_ids, copies, ..preview })
+    Ok(CleanPreview { revision: source.snapshot().revision, plan, job_ids, copies, warning, ..preview })
 }
 
 fn cleanup(state: JobState, until: i64) -> Cleanup {

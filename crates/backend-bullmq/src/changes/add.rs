@@ -42,6 +42,10 @@ pub struct StoredJob<'a> {
 }
 
 impl StoredJob<'_> {
+    fn is_saved_copy(&self) -> bool {
+        self.due_at.is_some()
+    }
+
     /// Returns the delay in milliseconds of a job that is added at `timestamp`.
     pub fn delay(&self, options: &Json, timestamp: i64) -> f64 {
         let remaining = self.due_at.map(|due_at| due_at.saturating_sub(timestamp).max(0) as f64);
@@ -88,12 +92,14 @@ pub async fn prepare(servers: &Servers, base: &AddRequest, edits: &AddEdits) -> 
         if options["debounce"].is_object() && bull_detect::is_bull_options(job.options) {
             return Err(Error::invalid("queue", "Bull's `debounce` option cannot be sent to a BullMQ queue."));
         }
-        let version = check_queue(&conn, &keyspace, request.job.priority > Some(0)).await?;
+        let version = check_queue(&conn, &keyspace, &job, request.job.priority > Some(0)).await?;
         if let Some(edited) = &edits.job {
             check_features(version, edited)?;
         }
-        if let Some(limit) =
-            loose_number(&options["sizeLimit"]).filter(|limit| (1.0..job.data.len() as f64).contains(limit))
+        // `updateData` ignores the limit, so a removed job may have exceeded it.
+        if !job.is_saved_copy()
+            && let Some(limit) =
+                loose_number(&options["sizeLimit"]).filter(|limit| (1.0..job.data.len() as f64).contains(limit))
         {
             return Err(Error::invalid(
                 "data",
@@ -164,9 +170,16 @@ fn check_features(version: Version, job: &NewJob) -> Result<(), Error> {
 }
 
 /// Fails unless the result of an add to this BullMQ queue is known. Returns the version to act as.
-async fn check_queue(conn: &Connection, keyspace: &Keyspace, has_priority: bool) -> Result<Version, Error> {
+async fn check_queue(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    job: &StoredJob<'_>,
+    has_priority: bool,
+) -> Result<Version, Error> {
     let version = Version::read(conn, keyspace).await?;
-    if let Some(reason) = version.add_refusal() {
+    if job.is_saved_copy() {
+        version.check_copy(has_priority)?;
+    } else if let Some(reason) = version.add_refusal() {
         return Err(Error::new(ErrorKind::Forbidden, reason));
     }
     mistyped::check_writable(conn, keyspace).await?;
@@ -273,7 +286,7 @@ pub async fn append_linked(
     links: [&str; 4],
 ) -> Result<(), Error> {
     let options: Json = serde_json::from_str(job.options).unwrap_or_default();
-    let version = check_queue(conn, keyspace, options["priority"].as_f64() > Some(0.0)).await?;
+    let version = check_queue(conn, keyspace, job, options["priority"].as_f64() > Some(0.0)).await?;
     let [id, parent, parent_json, has_children] = links;
     let mut args = script_args(keyspace, job, &options, "", crate::now(conn).await?, version);
     args[0] = id.into();

@@ -12,7 +12,7 @@ use crate::transport::ranges::run_script;
 use crate::transport::servers::Servers;
 use crate::transport::value::{list, number, text};
 use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, Tie, check_size, named_job};
-use onceover_backend::scripted::loose_flag;
+use onceover_backend::scripted::{loose_flag, loose_number};
 use onceover_backend::{AddRequest, Content, Error, ErrorKind, Job, JobState, QueueName};
 use redis::{Pipeline, Value, cmd};
 use serde_json::Value as Json;
@@ -26,8 +26,8 @@ const SCRIPT_JOBS_MIN: usize = 40;
 const TIES: [(Tie, &str, &str); 3] =
     [(Tie::Flow, "parentKey", "parent"), (Tie::Schedule, "rjk", "repeat"), (Tie::Group, "gid", "group")];
 
-/// Whether a job has children, and its due time.
-type Links = (bool, Option<i64>);
+/// Whether a job has children, and its score if it is delayed or prioritized.
+type Links = (bool, Option<String>);
 
 pub async fn payload_sizes(servers: &Servers, jobs: &[Job]) -> Result<Vec<Result<u64, Error>>, Error> {
     let mut sizes = Vec::with_capacity(jobs.len());
@@ -66,7 +66,7 @@ pub async fn read(servers: &Servers, jobs: &[Job]) -> Result<Vec<CopyRead>, Erro
     };
     let mut copies = Vec::new();
     let mut bytes = 0;
-    for (((job, hash), mut record), (has_children, runs_at)) in jobs.iter().zip(&hashes).zip(records).zip(links) {
+    for (((job, hash), mut record), (has_children, score)) in jobs.iter().zip(&hashes).zip(records).zip(links) {
         if bytes > COPY_BYTES_MAX {
             break;
         }
@@ -75,7 +75,7 @@ pub async fn read(servers: &Servers, jobs: &[Job]) -> Result<Vec<CopyRead>, Erro
         } else if let Err(error) = load_large(&conn, hash, &mut record).await {
             copies.push(Err(error));
         } else {
-            let mut copy = parse(&keyspace, job, runs_at, record);
+            let mut copy = parse(&keyspace, job, score.as_deref(), record);
             if has_children || job.state == JobState::WaitingChildren {
                 copy.tie = Some(Tie::Flow);
             }
@@ -102,25 +102,26 @@ async fn read_small(conn: &Connection, keyspace: &Keyspace, jobs: &[Job]) -> Opt
     let mut links = Vec::new();
     for (has_children, score, values) in rows {
         records.push(names.iter().zip(values).filter_map(|(name, value)| Some((*name, value?))).collect());
-        links.push((has_children, score.as_deref().and_then(delayed_until)));
+        links.push((has_children, score));
     }
     (records.len() == jobs.len()).then_some((records, links))
 }
 
 async fn read_links(conn: &Connection, keyspace: &Keyspace, jobs: &[Job]) -> Result<Vec<Links>, Error> {
+    let has_score = |job: &Job| matches!(job.state, JobState::Delayed | JobState::Prioritized);
     let mut commands = Pipeline::new();
     for job in jobs {
         commands.cmd("EXISTS").arg(&CHILD_KEYS.map(|suffix| keyspace.key(&format!("{}:{suffix}", job.id))));
-        if job.state == JobState::Delayed {
-            commands.cmd("ZSCORE").arg(keyspace.key("delayed")).arg(&job.id);
+        if has_score(job) {
+            commands.cmd("ZSCORE").arg(keyspace.key(job.state.as_str())).arg(&job.id);
         }
     }
     let responses = conn.query(&commands).await?;
     let mut responses = responses.iter();
     let links = jobs.iter().map(|job| {
         let has_children = responses.next().and_then(number) > Some(0);
-        let score = if job.state == JobState::Delayed { responses.next().and_then(text) } else { None };
-        (has_children, score.as_deref().and_then(delayed_until))
+        let score = if has_score(job) { responses.next().and_then(text) } else { None };
+        (has_children, score)
     });
     Ok(links.collect())
 }
@@ -143,19 +144,26 @@ async fn load_large(conn: &Connection, hash: &str, record: &mut Record) -> Resul
     Ok(())
 }
 
-fn parse(keyspace: &Keyspace, listed: &Job, runs_at: Option<i64>, mut record: Record) -> JobCopy {
+fn parse(keyspace: &Keyspace, listed: &Job, score: Option<&str>, mut record: Record) -> JobCopy {
     let options = record.text("opts").unwrap_or("{}").to_owned();
     let parsed: Json = options.parse().unwrap_or_default();
     let tie = TIES.into_iter().find(|(_, field, option)| record.get(field).is_some() || !parsed[option].is_null());
     let name = record.text("name").unwrap_or_default().to_owned();
+    let runs_at = score.filter(|_| listed.state == JobState::Delayed).and_then(delayed_until);
     let job = Job { name, ..row(keyspace, &listed.id, listed.state, runs_at, &mut record) };
+    let (queued_at, rank) = match score.and_then(|score| score.parse::<f64>().ok()) {
+        // The score also reflects a promotion, or a new delay or priority.
+        Some(score) => (runs_at.unwrap_or(0), Some(score as i64)),
+        // Generated IDs increase.
+        None => (job.added_at.unwrap_or(0), parsed["jobId"].is_null().then_some(0)),
+    };
     JobCopy {
         options,
         tie: tie.map(|(tie, ..)| tie),
-        is_lifo: loose_flag(&parsed["lifo"]),
-        queued_at: job.added_at.unwrap_or(0),
-        // Generated IDs increase.
-        rank: parsed["jobId"].is_null().then_some(0),
+        // Both libraries ignore `lifo` for a job with a priority.
+        is_lifo: loose_flag(&parsed["lifo"]) && job.priority.unwrap_or(0) == 0,
+        queued_at,
+        rank,
         digest: job.data_digest(),
         job,
         ..JobCopy::default()
@@ -230,6 +238,14 @@ pub fn request(copy: &JobCopy) -> AddRequest {
         if copy.tie == Some(Tie::Schedule) {
             fields.remove("jobId");
         }
+        options = Json::Object(fields).to_string();
+    }
+    // `changePriority` updates a job's hash, but not its options.
+    if let Some(priority) = job.priority
+        && let Ok(Json::Object(mut fields)) = options.parse::<Json>()
+        && fields.get("priority").and_then(loose_number).unwrap_or(0.0) as i64 != priority
+    {
+        fields.insert("priority".to_owned(), priority.into());
         options = Json::Object(fields).to_string();
     }
     let add = original(&job.queue, &job.name, job.key.as_deref(), &options, job.data.text());

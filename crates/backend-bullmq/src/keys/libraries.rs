@@ -61,7 +61,16 @@ impl Version {
         newest_first.into_iter().find(|feature| (major, minor) >= feature.bullmq_version())
     }
 
-    /// Returns why no job can be added to the queue.
+    /// Fails if the queue's workers would not find a job that is brought back. Such a job has only options that the queue had before.
+    pub fn check_copy(self, has_priority: bool) -> Result<(), Error> {
+        if has_priority && self.0.is_some_and(|(major, ..)| major < 4) {
+            let message = "A job with a priority can be brought back only on BullMQ 4 or later. Copy its payload, and add it from your program.";
+            return Err(Error::new(ErrorKind::InvalidInput, message));
+        }
+        Ok(())
+    }
+
+    /// Returns why no new job can be added to the queue.
     pub fn add_refusal(self) -> Option<String> {
         let (major, ..) = self.0.filter(|(major, ..)| *major < 5)?;
         Some(format!(

@@ -94,6 +94,7 @@ pub fn describe(
     };
     CleanPreview {
         copies: None,
+        warning: None,
         job_ids: Vec::new(),
         revision: 0,
         plan: String::new(),

@@ -29,6 +29,10 @@ pub struct CleanPreview {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub copies: Option<super::CopiesNote>,
+    /// Describes what the cleanup may do to other work.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub warning: Option<String>,
 }
 
 /// Whether the jobs in a state can be cleaned.

@@ -1,0 +1,84 @@
+"""Jobs that have changed since their add can be removed, and come back as they last were."""
+import pytest
+
+from conformance.drivers import HOUR, BullMq
+from conformance.test_saved_jobs import in_queue, on, run, undo
+from kit.assertions import contains
+
+pytestmark = pytest.mark.usefixtures("own_activity_log")
+BULLMQ = pytest.mark.parametrize("server", [(BullMq, "bullmq4"), (BullMq, "bullmq6")], ids=["bullmq4", "bullmq6"])
+
+
+def do(t, action, queue, **fields):
+    return t.server.program.ask(action, t.server.package, "bull", queue, **fields)
+
+
+def remove_all(t, state):
+    return run(*in_queue(t, "remove", "--all", "--state", state, "--yes")).stderr
+
+
+def assert_same_runs(t, jobs):
+    """Compares the queue with one whose jobs were not removed."""
+    def runs(queue):
+        return [t.server.data(queue, t.server.take(queue)) for _ in range(jobs)]
+
+    assert runs("q") == runs("untouched")
+
+
+@BULLMQ
+@pytest.mark.parametrize("others", [0, 40], ids=["read_by_commands", "read_by_script"])
+def test_new_priorities_and_promotions_keep_their_order(t, others):
+    for queue in ["q", "untouched"]:
+        promoted = t.server.add(queue, {"n": "promoted"}, priority=5, delay=HOUR)
+        jobs = [t.server.add(queue, {"n": n}, priority=priority) for n, priority in enumerate([0, 5, 5, 5, 5] + [5] * others)]
+        for job, priority in zip(jobs[:4], [7, 9, 5, 1], strict=True):
+            do(t, "prioritize", queue, id=job, priority=priority)
+        t.server.promote(queue, promoted)
+    undo(remove_all(t, "prioritized"))
+    assert_same_runs(t, 6 + others)
+
+
+@BULLMQ
+def test_overdue_jobs_come_back_in_the_order_of_their_due_times(t):
+    for queue in ["q", "untouched"]:
+        for due_at in [300, 100, 200]:
+            job = t.server.add(queue, {"dueAt": due_at}, delay=HOUR)
+            t.server.redis("ZADD", f"bull:{queue}:delayed", due_at * 4096, job)
+    undo(remove_all(t, "delayed"))
+    assert_same_runs(t, 3)
+
+
+@on("bull")
+def test_lifo_does_not_reverse_jobs_with_a_priority(t):
+    for queue in ["q", "untouched"]:
+        for number in range(3):
+            t.server.add(queue, {"n": number}, priority=2, lifo=True)
+    undo(remove_all(t, "waiting"))
+    assert_same_runs(t, 3)
+
+
+@on("bullmq")
+def test_a_payload_that_has_outgrown_its_size_limit_comes_back(t):
+    do(t, "update", "q", id=t.server.add("q", sizeLimit=30), data={"text": "x" * 100})
+    [back] = undo(remove_all(t, "waiting"))
+    assert t.server.data("q", back["job"]) == {"text": "x" * 100}
+
+
+@on("bullmq")
+def test_bullmq_3_skips_only_a_job_with_a_priority(t):
+    t.server.add("q", delay=HOUR, jobId="plain")
+    t.server.add("q", delay=2 * HOUR, priority=1)
+    t.server.add("q", delay=3 * HOUR, jobId="last")
+    t.server.redis("HSET", "bull:q:meta", "version", "bullmq:3.16.2")
+    change = remove_all(t, "delayed").split()[-1]
+    contains(run(*in_queue(t, "replay", "--change", change, "--yes"), code=3).stderr, "Skipped: Job `2`", "BullMQ 4 or later")
+    assert t.server.redis("ZRANGE", "bull:q:delayed", 0, -1) == ["plain", "last"]
+
+
+@on("bunqueue", "onceover")
+@pytest.mark.parametrize(("command", "state"), [("remove", None), ("promote", "waiting")])
+def test_all_includes_a_job_in_backoff(t, command, state):
+    job = t.server.wire.call("PUSH", queue="q", data={}, maxAttempts=2, backoff=HOUR, durable=True)["id"]
+    t.server.fail("q", t.server.take("q"))
+    run(*in_queue(t, command, "--all", "--state", "delayed", "--yes"))
+    assert t.server.state("q", job) == state
