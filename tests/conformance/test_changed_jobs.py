@@ -2,7 +2,7 @@
 import pytest
 
 from conformance.drivers import HOUR, BullMq
-from conformance.test_saved_jobs import in_queue, on, run, undo
+from conformance.test_saved_jobs import SERVERS, confirm, in_queue, on, run, undo
 from kit.assertions import contains
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
@@ -82,3 +82,37 @@ def test_all_includes_a_job_in_backoff(t, command, state):
     t.server.fail("q", t.server.take("q"))
     run(*in_queue(t, command, "--all", "--state", "delayed", "--yes"))
     assert t.server.state("q", job) == state
+
+
+@on("bunqueue", "onceover")
+@pytest.mark.parametrize("key", [None, "k"])
+def test_a_bunqueue_job_keeps_its_new_priority(t, key):
+    t.server.wire.call("ChangePriority", id=t.server.add("q", key=key, priority=5), priority=3, lifo=True)
+    [back] = undo(remove_all(t, "prioritized"))
+    job = t.server.wire.call("GetJob", id=back["job"])["job"]
+    assert (job["priority"], job["lifo"]) == (3, True)
+
+
+def remove_in_ui_and_undo(t, selection):
+    t.connect(allow_changes=True)
+    removal = {"action": "remove", "jobs": selection}
+    confirm(t, "bringBack", id=t.change("bulkJobs", **removal, plan=t.rpc("jobsPreview", **removal)["plan"])["savedChange"])
+
+
+@on("bullmq", "bull")
+@pytest.mark.parametrize("selection", [{"by": "ids", "ids": ["q/3", "q/1", "q/2"]}, {"by": "matching", "queue": "q", "filter": ""}])
+def test_a_selection_keeps_the_place_of_a_promoted_job(t, selection):
+    for queue in ["q", "untouched"]:
+        promoted = t.server.add(queue, {"n": 1}, delay=HOUR)
+        t.server.add(queue, {"n": 2})
+        t.server.promote(queue, promoted)
+        t.server.add(queue, {"n": 3})
+    remove_in_ui_and_undo(t, selection)
+    assert_same_runs(t, 3)
+
+
+@on(*SERVERS)
+def test_a_waiting_job_gets_its_key_back_before_a_failed_one(t):
+    jobs = [t.server.add_in_state("q", state, data={"was": state}, key="k") for state in ["failed", "waiting"]]
+    remove_in_ui_and_undo(t, {"by": "ids", "ids": [f"q/{job}" for job in jobs]})
+    assert t.server.data("q", t.server.take("q")) == {"was": "waiting"}

@@ -94,7 +94,13 @@ impl Client {
         let has_more_options = self.kind == ServerKind::Onceover && job.key.is_some();
         let exact = if has_more_options { job_fields(self, &job.id).await? } else { None };
         let links = replay::links(&record);
-        let fields = exact.unwrap_or_else(|| replay::fields_with_delay(&record, self.kind, links.delay_ms));
+        let mut fields = exact
+            .filter(Value::is_object)
+            .unwrap_or_else(|| replay::fields_with_delay(&record, self.kind, links.delay_ms));
+        // The broker rebuilds the original add, but `ChangePriority` may have changed these since.
+        for name in ["priority", "lifo"] {
+            fields[name] = record[name].clone();
+        }
         let digest = job.data_digest();
         Ok(Some(JobCopy {
             tie: if links.is_in_flow { Some(Tie::Flow) } else { links.is_scheduled.then_some(Tie::Schedule) },

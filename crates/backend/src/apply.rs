@@ -1,13 +1,11 @@
 //! Applies plans.
 
 use crate::budget::BATCH_SIZE;
-use crate::saved::ListOrder;
 use crate::tally::Counted;
 use crate::twins::Twins;
 use crate::{
     Backend, Capability, ChangeJobs, CleanBatch, CleanJobs, Cleaned, Consequence, EditJob, Error, ErrorKind, Guarded,
-    Instant, Job, JobAction, JobLinks, KeyKind, Outcome, Plan, ReleaseKeys, RestoreKeys, Result, Selection, SetPaused,
-    Target,
+    Instant, Job, JobAction, JobLinks, KeyKind, Outcome, Plan, ReleaseKeys, RestoreKeys, Result, SetPaused, Target,
 };
 use std::time::Duration;
 
@@ -49,11 +47,10 @@ impl Guarded {
     /// Changes each target that is still as it was read, and calls `on_outcome` for it. Stops after a batch with an unknown or failed
     /// outcome, or with an error before a batch. The remaining targets get no outcome.
     pub async fn change_jobs(&self, plan: Plan<ChangeJobs>, mut on_outcome: impl FnMut(Job, Outcome)) -> Result<()> {
-        let ChangeJobs { change, targets, selection, .. } = self.open(plan, Capability::ChangeJobs).await?;
+        let ChangeJobs { change, targets, order, .. } = self.open(plan, Capability::ChangeJobs).await?;
         let action = JobAction::Change(change);
         let jobs = targets.iter().map(|target| &target.job).collect();
         let twins = self.counted_error(self.twins(action, jobs).await)?;
-        let order = if selection == Selection::Matching { ListOrder::NextFirst } else { ListOrder::Unknown };
         let mut size = FIRST_JOB_BATCH;
         for mut level in targets.chunk_by(|a, b| a.level == b.level) {
             while !level.is_empty() {

@@ -1,5 +1,6 @@
 //! Plans. A preview shows one, and a confirmation applies it. [`Guarded`] has no way to change a server without a plan.
 
+use crate::saved::ListOrder;
 use crate::{
     AddJob, Backend, Candidate, Cleanup, DeleteSchedule, Guarded, Instant, Intent, Job, JobAction, JobChange, JobState,
     Key, PurgeQueue, QueueName, Refusal, Result, Selection, SetKeyTtl, Target, Targets,
@@ -62,7 +63,7 @@ pub struct ChangeJobs {
     pub change: JobChange,
     pub targets: Vec<Target<Job>>,
     pub skipped: Vec<(Job, Refusal)>,
-    pub(crate) selection: Selection,
+    pub(crate) order: ListOrder,
 }
 
 /// Removes old jobs, oldest first. Only [`Guarded::plan_clean`] creates one.
@@ -136,8 +137,9 @@ impl Guarded {
             }
         }
         change.sort_to_run(&mut open);
+        let mut order = ListOrder::NextFirst;
         if change == JobChange::Remove && selection == Selection::Named {
-            self.sort_ties_as_listed(&mut open).await;
+            order = self.sort_selection(&mut open).await;
         }
         // A selection by state retries only the first of several jobs with one key, which should be the newest.
         let prefers_newest = change == JobChange::Retry && selection == Selection::Matching;
@@ -151,7 +153,7 @@ impl Guarded {
         let jobs = selected.targets.iter().map(|target| &target.job).collect();
         self.check_job_change(change, jobs).await?;
         skipped.extend(selected.skipped);
-        Ok(self.plan(ChangeJobs { change, selection, targets: selected.targets, skipped }))
+        Ok(self.plan(ChangeJobs { change, order, targets: selected.targets, skipped }))
     }
 
     /// Plans the removal of a queue's oldest jobs, at most [`Cleanup::PLAN_JOBS_MAX`]. Once the plan has a job, reading stops at the

@@ -1,6 +1,7 @@
 //! The order in which a bulk change queues its jobs.
 
 use crate::budget::time_limit;
+use crate::saved::ListOrder;
 use crate::{Backend, BoxFuture, Guarded, Instant, Job, JobChange, JobState, JobsQuery};
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
@@ -54,35 +55,47 @@ impl Job {
 
 impl Guarded {
     /// Sorts the queued jobs whose order only their list shows, so that their copies do not come back in the order of the user's clicks.
-    pub(crate) fn sort_ties_as_listed<'a>(&'a self, jobs: &'a mut [Job]) -> BoxFuture<'a, ()> {
+    pub(crate) fn sort_selection<'a>(&'a self, jobs: &'a mut [Job]) -> BoxFuture<'a, ListOrder> {
         Box::pin(async move {
             let deadline = Instant::now() + time_limit(SEARCH_TIME);
-            for state in [JobState::Waiting, JobState::Prioritized, JobState::Delayed] {
+            // Redis has a score for a prioritized or delayed job, but does not record when a job began to wait.
+            let is_on_redis = self.system().is_on_redis();
+            let states: &[JobState] = if is_on_redis {
+                &[JobState::Waiting]
+            } else {
+                &[JobState::Waiting, JobState::Prioritized, JobState::Delayed]
+            };
+            let mut order = ListOrder::NextFirst;
+            for &state in states {
                 let mut queues: HashMap<String, Vec<usize>> = HashMap::new();
                 for (index, job) in jobs.iter().enumerate() {
-                    if job.state == state && job.links.add_number.is_none() && !job.has_ascending_id() {
+                    let has_rank = job.links.add_number.is_some() || job.has_ascending_id();
+                    if job.state == state && (is_on_redis || !has_rank) {
                         queues.entry(job.queue.to_string()).or_default().push(index);
                     }
                 }
                 for (queue, indexes) in queues {
                     let times: HashSet<_> = indexes.iter().map(|index| jobs[*index].added_at).collect();
-                    if times.len() == indexes.len() {
+                    if indexes.len() == 1 || (!is_on_redis && times.len() == indexes.len()) {
                         continue;
                     }
                     let mut sorted: Vec<Job> = indexes.iter().map(|index| jobs[*index].clone()).collect();
                     let query =
                         JobsQuery { queue: Some(queue), states: vec![state], skip_data: true, ..JobsQuery::default() };
-                    self.sort_as_listed(&mut sorted, query, deadline).await;
+                    if !self.sort_as_listed(&mut sorted, query, deadline).await {
+                        order = ListOrder::Unknown;
+                    }
                     for (index, job) in indexes.into_iter().zip(sorted) {
                         jobs[index] = job;
                     }
                 }
             }
+            order
         })
     }
 
-    /// Puts the jobs that are not found last. An error only ends the search, because it must not block a removal.
-    async fn sort_as_listed(&self, jobs: &mut [Job], query: JobsQuery, deadline: Instant) {
+    /// Returns whether all jobs were found, and puts the others last. An error only ends the search, because it must not block a removal.
+    async fn sort_as_listed(&self, jobs: &mut [Job], query: JobsQuery, deadline: Instant) -> bool {
         let mut positions: HashMap<String, usize> = HashMap::new();
         let mut pages = self.jobs(query);
         while positions.len() < SEARCH_ROWS_MAX
@@ -96,5 +109,6 @@ impl Guarded {
             }
         }
         jobs.sort_by_key(|job| positions.get(&job.id).copied().unwrap_or(usize::MAX));
+        jobs.iter().all(|job| positions.contains_key(&job.id))
     }
 }

@@ -70,7 +70,7 @@ impl Remarks {
     fn sentences(&self, prefix: &str) -> Vec<String> {
         let describe = |(jobs, id, text): &(u64, String, String)| match jobs {
             1 => format!("{prefix}Job {id}: {text}"),
-            _ => format!("{prefix}{} jobs, such as {id}: {text}", count(*jobs)),
+            _ => format!("{prefix}{} jobs, such as job {id}: {text}", count(*jobs)),
         };
         self.0.values().map(describe).collect()
     }

@@ -253,7 +253,8 @@ impl Archive {
     pub fn replay_order(&self, selection: &Selection) -> Result<Vec<i64>, String> {
         let condition = selection.condition();
         let query = format!(
-            "SELECT number FROM jobs WHERE {STATUS} != 'present' AND {condition} ORDER BY position, rank, length(id), id"
+            "SELECT number FROM jobs WHERE {STATUS} != 'present' AND {condition}
+             ORDER BY is_deferred, state = 'failed', position, rank, length(id), id"
         );
         self.store.read(|connection| {
             let mut statement = connection.prepare(&query)?;
