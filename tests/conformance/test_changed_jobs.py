@@ -3,7 +3,6 @@ import pytest
 
 from conformance.drivers import HOUR, BullMq
 from conformance.test_saved_jobs import SERVERS, confirm, in_queue, on, run, undo
-from kit.assertions import contains
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
 BULLMQ = pytest.mark.parametrize("server", [(BullMq, "bullmq4"), (BullMq, "bullmq6")], ids=["bullmq4", "bullmq6"])
@@ -65,14 +64,28 @@ def test_a_payload_that_has_outgrown_its_size_limit_comes_back(t):
 
 
 @on("bullmq")
-def test_bullmq_3_skips_only_a_job_with_a_priority(t):
-    t.server.add("q", delay=HOUR, jobId="plain")
-    t.server.add("q", delay=2 * HOUR, priority=1)
-    t.server.add("q", delay=3 * HOUR, jobId="last")
-    t.server.redis("HSET", "bull:q:meta", "version", "bullmq:3.16.2")
-    change = remove_all(t, "delayed").split()[-1]
-    contains(run(*in_queue(t, "replay", "--change", change, "--yes"), code=3).stderr, "Skipped: Job `2`", "BullMQ 4 or later")
-    assert t.server.redis("ZRANGE", "bull:q:delayed", 0, -1) == ["plain", "last"]
+@pytest.mark.parametrize(("version", "state", "expected"), [
+    ("bullmq:3.16.2", "failed", "waiting"),
+    ("", "failed", "waiting"),
+    ("", "prioritized", "prioritized"),
+    ("bullmq:4.18.3", "failed", "prioritized"),
+])
+def test_a_job_is_prioritized_only_if_its_workers_read_that_set(t, version, state, expected):
+    t.server.add("q", priority=2)
+    if state == "failed":
+        t.server.fail("q", t.server.take("q"))
+    t.server.redis("HSET", "bull:q:meta", "version", version)
+    [back] = undo(remove_all(t, state))
+    assert (t.server.state("q", back["job"]), t.server.redis("HGET", f"bull:q:{back['job']}", "priority")) == (expected, "2")
+
+
+@pytest.mark.parametrize("server", [(BullMq, "bullmq4")], ids=["bullmq4"])
+def test_a_waiting_job_with_a_priority_keeps_its_place(t):
+    for queue in ["q", "untouched"]:
+        do(t, "retry", queue, id=t.server.add_in_state(queue, "failed", data={"n": 1}, priority=5), state="failed")
+        t.server.add(queue, {"n": 2})
+    undo(remove_all(t, "waiting"))
+    assert_same_runs(t, 2)
 
 
 @on("bunqueue", "onceover")

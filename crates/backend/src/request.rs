@@ -31,8 +31,10 @@ pub struct AddRequest {
     pub job_added_at: Option<i64>,
     /// Makes the broker refuse the replay if it has just accepted another exclusive one of the same add.
     pub is_exclusive: bool,
-    /// Set only for a saved copy on Redis: when the job becomes ready, whatever `delay` its options have.
+    /// On Redis, when the job becomes ready, whatever `delay` its options have.
     pub due_at: Option<i64>,
+    /// On Redis, the state of the copied job that this add sends again.
+    pub saved_state: Option<crate::JobState>,
     /// The [versions](crate::Writer::work_versions) of all the work that the add may delete. `None` sets no condition.
     pub may_delete: Option<Vec<String>>,
 }

@@ -86,9 +86,8 @@ struct QueueFacts {
     /// For each job ID in a broker's log, the adds that created such a job, newest first.
     creators: HashMap<String, Vec<Creator>>,
     planned_keys: HashSet<String>,
-    /// Whether the server has passed the checks of one add, and of one with a priority.
+    /// Whether the server has passed the checks of one add.
     accepts_adds: bool,
-    accepts_priorities: bool,
 }
 
 impl QueueFacts {
@@ -198,8 +197,7 @@ impl BringBack {
             Step { number: saved.number, replays: saved.replays, losses: Vec::new(), seq: creator.map(|add| add.1) };
         let request = linked(backend.request_of_copy(&saved.copy, facts.now)?, step.seq);
         let can_be_duplicate = job.key.is_some() || request.job.id.is_some();
-        let is_accepted = if request.job.priority > Some(0) { facts.accepts_priorities } else { facts.accepts_adds };
-        if can_be_duplicate || !is_accepted {
+        if can_be_duplicate || !facts.accepts_adds {
             let plan = backend.plan_request(&request, &AddEdits::default()).await?;
             if !self.accept(backend, saved, &plan, facts).await? {
                 return Ok(());
@@ -256,7 +254,6 @@ impl BringBack {
             return Ok(false);
         }
         facts.accepts_adds = true;
-        facts.accepts_priorities |= plan.request.job.priority > Some(0);
         self.prediction.get_or_insert_with(|| predicted_sentences(&plan.prediction));
         // The search for a twin reads the queue, so only the first job gets one.
         if self.steps.is_empty() || !plan.prediction.losses.is_empty() {

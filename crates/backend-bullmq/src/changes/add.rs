@@ -16,7 +16,7 @@ use crate::transport::value::{list, text};
 use onceover_backend::scripted::{loose_flag, loose_number, requested_id};
 use onceover_backend::trace::Feature;
 use onceover_backend::{
-    AddEdits, AddRequest, AddResult, AddTarget, Decision, Error, ErrorKind, NewJob, QueueName, System,
+    AddEdits, AddRequest, AddResult, AddTarget, Decision, Error, ErrorKind, JobState, NewJob, QueueName, System,
     apply_option_edits,
 };
 use redis::{Pipeline, cmd};
@@ -39,11 +39,22 @@ pub struct StoredJob<'a> {
     pub key: &'a str,
     /// See [`AddRequest::due_at`].
     pub due_at: Option<i64>,
+    /// See [`AddRequest::saved_state`].
+    pub saved_state: Option<JobState>,
 }
 
 impl StoredJob<'_> {
-    fn is_saved_copy(&self) -> bool {
-        self.due_at.is_some()
+    /// Returns whether a ready BullMQ job joins the end of the waiting list although it has a priority. BullMQ 3 never reads the
+    /// `prioritized` set, and may not record its version.
+    fn waits_despite_priority(&self, options: &Json, version: Version) -> bool {
+        if loose_number(&options["priority"]) < Some(1.0) {
+            return false;
+        }
+        match self.saved_state {
+            None | Some(JobState::Prioritized) => false,
+            Some(JobState::Waiting) => true,
+            Some(_) => !version.has_prioritized_set(),
+        }
     }
 
     /// Returns the delay in milliseconds of a job that is added at `timestamp`.
@@ -54,10 +65,11 @@ impl StoredJob<'_> {
 }
 
 impl<'a> From<&'a AddRequest> for StoredJob<'a> {
-    fn from(AddRequest { job, options, due_at, .. }: &'a AddRequest) -> StoredJob<'a> {
+    fn from(AddRequest { job, options, due_at, saved_state, .. }: &'a AddRequest) -> StoredJob<'a> {
         StoredJob {
             name: &job.name,
             due_at: *due_at,
+            saved_state: *saved_state,
             data: &job.data,
             options: options.as_deref().unwrap_or("{}"),
             key: job.key.as_deref().unwrap_or_default(),
@@ -97,7 +109,7 @@ pub async fn prepare(servers: &Servers, base: &AddRequest, edits: &AddEdits) -> 
             check_features(version, edited)?;
         }
         // `updateData` ignores the limit, so a removed job may have exceeded it.
-        if !job.is_saved_copy()
+        if job.saved_state.is_none()
             && let Some(limit) =
                 loose_number(&options["sizeLimit"]).filter(|limit| (1.0..job.data.len() as f64).contains(limit))
         {
@@ -177,9 +189,10 @@ async fn check_queue(
     has_priority: bool,
 ) -> Result<Version, Error> {
     let version = Version::read(conn, keyspace).await?;
-    if job.is_saved_copy() {
-        version.check_copy(has_priority)?;
-    } else if let Some(reason) = version.add_refusal() {
+    // A saved job has only options that its queue has had before.
+    if job.saved_state.is_none()
+        && let Some(reason) = version.add_refusal()
+    {
         return Err(Error::new(ErrorKind::Forbidden, reason));
     }
     mistyped::check_writable(conn, keyspace).await?;
@@ -262,9 +275,8 @@ pub async fn send(servers: &Servers, request: &AddRequest) -> Result<Option<AddR
         };
         let args = script_args(keyspace, job, &options, &owner, timestamp, version);
         let mut args: Vec<&str> = args.iter().map(AsRef::as_ref).collect();
-        if let Some(versions) = &may_delete {
-            args.extend(["", "", "0", versions]);
-        }
+        args.extend(["", "", if job.waits_despite_priority(&options, version) { "wait" } else { "0" }]);
+        args.extend(may_delete.as_deref());
         let response = script::run_add(conn, SCRIPT, &script_keys(keyspace, job.key, &owner), &args, request).await?;
         match &list(&response).iter().map(text).collect::<Vec<_>>()[..] {
             [Some(decision), Some(job)] if decision != "again" => {
@@ -329,7 +341,8 @@ fn script_args<'a>(
         timestamp.to_string().into(),
         job.delay(options, timestamp).to_string().into(),
         integer(&options["priority"]),
-        if loose_flag(&options["lifo"]) { "RPUSH" } else { "LPUSH" }.into(),
+        if loose_flag(&options["lifo"]) && !job.waits_despite_priority(options, version) { "RPUSH" } else { "LPUSH" }
+            .into(),
         job.key.into(),
         integer(&dedup["ttl"]),
         flag(loose_flag(&dedup["extend"])),

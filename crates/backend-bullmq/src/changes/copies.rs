@@ -249,5 +249,5 @@ pub fn request(copy: &JobCopy) -> AddRequest {
         options = Json::Object(fields).to_string();
     }
     let add = original(&job.queue, &job.name, job.key.as_deref(), &options, job.data.text());
-    AddRequest { due_at: Some(job.runs_at.unwrap_or(0)), ..add.request }
+    AddRequest { due_at: Some(job.runs_at.unwrap_or(0)), saved_state: Some(job.state), ..add.request }
 }

@@ -61,13 +61,8 @@ impl Version {
         newest_first.into_iter().find(|feature| (major, minor) >= feature.bullmq_version())
     }
 
-    /// Fails if the queue's workers would not find a job that is brought back. Such a job has only options that the queue had before.
-    pub fn check_copy(self, has_priority: bool) -> Result<(), Error> {
-        if has_priority && self.0.is_some_and(|(major, ..)| major < 4) {
-            let message = "A job with a priority can be brought back only on BullMQ 4 or later. Copy its payload, and add it from your program.";
-            return Err(Error::new(ErrorKind::InvalidInput, message));
-        }
-        Ok(())
+    pub fn has_prioritized_set(self) -> bool {
+        self.0 >= Some((4, 0, 0))
     }
 
     /// Returns why no new job can be added to the queue.

@@ -4,12 +4,15 @@
 -- ARGV: custom ID or "", name, data, options, now, delay, priority, push command, key or "", TTL or 0, extend, replace,
 --   keepLastIfActive, reschedule ("1" or "0"), expected owner or "", "1" if a key whose owner is gone is free, "1" to
 --   also emit `debounced`, prefix of the queue's job hashes. A flow's job also has its parent's hash or "", its `parent`
---   field, and "1" if it has children. An optional last argument has the versions of all the work that the add may delete
+--   field, and "1" if it has children. "wait" in that place puts a job in the list despite its priority. An optional last
+--   argument has the versions of all the work that the add may delete
+-- Brokers, including released ones, recognize this script by the positions of its arguments and by its push command.
 -- Returns the decision and the job ID. The decision is "again", which a broker does not log, if the key's owner has changed.
 -- It is followed by "stale" if the add would delete other work.
 local id, now, delay, priority, ttl = ARGV[1], tonumber(ARGV[5]), tonumber(ARGV[6]), tonumber(ARGV[7]), tonumber(ARGV[10])
 local extend, replace, keep_last, reschedule = ARGV[11] == '1', ARGV[12] == '1', ARGV[13] == '1', ARGV[14] == '1'
 local owner, decision = ARGV[15], 'created'
+local is_prioritized = priority > 0 and ARGV[21] ~= 'wait'
 local meta = redis.call('HMGET', KEYS[4], 'paused', 'concurrency', 'opts.maxLenEvents', 'version')
 local list = ready_list(KEYS[5], KEYS[6], meta[1], meta[4])
 
@@ -89,7 +92,7 @@ local function deduplicate(action)
 end
 
 if ARGV[9] ~= '' and (redis.call('GET', KEYS[2]) or '') ~= owner then return {'again', ''} end
-local commands = 'INCR HSET XADD ZADD ' .. (delay > 0 and 'ZREVRANGEBYSCORE ZRANGE' or priority > 0 and '' or ARGV[8])
+local commands = 'INCR HSET XADD ZADD ' .. (delay > 0 and 'ZREVRANGEBYSCORE ZRANGE' or is_prioritized and '' or ARGV[8])
   .. (meta[2] and ' LLEN' or '') .. (ARGV[9] ~= '' and ' SET' or '')
 if owner ~= '' then
   commands = commands .. ' DEL PTTL' .. (replace and ' ZREM ZSCORE' or '') .. (keep_last and ' LPOS PERSIST' or '')
@@ -133,7 +136,7 @@ if delay > 0 then
   delay_job(id, now + delay)
   return {decision, id}
 end
-if priority > 0 then
+if is_prioritized then
   redis.call('ZADD', KEYS[9], priority * 2 ^ 32 + redis.call('INCR', KEYS[10]) % 2 ^ 32, id)
 else
   redis.call(ARGV[8], list, id)
