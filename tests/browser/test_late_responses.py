@@ -1,4 +1,6 @@
 """What the user does while a response is outstanding is neither lost nor applied to outdated values."""
+from contextlib import contextmanager
+
 from playwright.sync_api import expect
 
 from browser.playground import Play
@@ -82,3 +84,29 @@ def test_a_sent_change_does_not_offer_cancel(page):
         expect(page.at("keys.bulk.dialog")).to_contain_text("does not cancel the change")
         expect(page.at("keys.bulk.dialog.cancel")).to_have_text("Close")
     expect(page.at("keys.bulk.dialog")).to_have_count(0)
+
+
+@contextmanager
+def process_unknown(page):
+    """Hides the client's PID until the end of the block, as a slow process lookup does."""
+    view = page.broker.rpc({"type": "clients"})
+    view["processes"][0]["pid"] = None
+    page.show("adds")
+    page.page.route("**/rpc", lambda route: route.fulfill(json=view) if route.request.post_data_json["type"] == "clients" else route.fallback())
+    page.show("clients")
+    expect(page.at("clients.row")).not_to_contain_text("PID")
+    yield
+    view["processes"][0]["pid"] = 42
+    page.add("mails")
+    expect(page.at("clients.row")).to_contain_text("PID 42")
+
+
+def test_a_client_keeps_the_cursor_and_its_drawer_when_its_process_is_found(page):
+    page.add("mails")
+    with process_unknown(page):
+        page.at("clients.table").press("Home")
+    page.page.keyboard.press("Enter")
+    expect(page.at("clients.drawer")).to_contain_text("PID 42")
+    with process_unknown(page):
+        page.at("clients.row").click()
+    expect(page.at("clients.drawer")).to_contain_text("PID 42")

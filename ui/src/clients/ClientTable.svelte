@@ -12,7 +12,7 @@
   import { go } from '../lib/route.svelte';
   import type { Column } from '../lib/table';
   import { monoWidth, textWidth } from '../lib/textWidth';
-  import { clientKey, type TableProps } from './rows';
+  import { clientKey, currentKey, type TableProps } from './rows';
 
   let { processes, ready, open, onopen }: TableProps = $props();
 
@@ -47,6 +47,7 @@
   rows={processes}
   total={processes.length}
   rowKey={clientKey}
+  currentKey={(key) => currentKey(processes, key)}
   rowAttrs={(row) => ({ 'data-kind': 'process', 'data-pid': row.pid ?? undefined })}
   {ready}
   dimmed={!live.connected}

@@ -10,7 +10,7 @@
   import { live } from '../lib/live.svelte';
   import type { Column } from '../lib/table';
   import { textWidth } from '../lib/textWidth';
-  import { workersOf, type ClientWorker, type TableProps } from './rows';
+  import { currentKey, workersOf, type ClientWorker, type TableProps } from './rows';
 
   let { processes, ready, open, onopen }: TableProps = $props();
 
@@ -48,6 +48,7 @@
   rows={workers}
   total={workers.length}
   rowKey={(row) => row.key}
+  currentKey={(key) => currentKey(processes, key)}
   rowAttrs={(row) => ({ 'data-kind': 'worker', 'data-worker': row.name })}
   {ready}
   dimmed={!live.connected}

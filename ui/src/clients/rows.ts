@@ -21,6 +21,14 @@ export interface ClientWorker extends WorkerRow {
 export const clientKey = (client: ClientProcess): string =>
   client.pid === null ? `conn-${client.connections[0]}` : `pid-${client.pid}`;
 
+/** Updates a row's key from before the broker found the client's process, which can take seconds on a busy computer. */
+export function currentKey(processes: ClientProcess[], key: string): string {
+  return key.replace(/^conn-(\d+)/, (earlier: string, connection: string) => {
+    const client = processes.find((process) => process.connections.includes(Number(connection)));
+    return client ? clientKey(client) : earlier;
+  });
+}
+
 export const workersOf = (processes: ClientProcess[]): ClientWorker[] =>
   processes.flatMap((client) =>
     client.workers.map((worker, index) => ({ ...worker, key: `${clientKey(client)}/${index}`, client: client.label })),

@@ -40,6 +40,8 @@
     /** Rows there are, loaded or not. */
     total: number;
     rowKey: (row: Row) => string;
+    /** Converts an earlier key of a row to its current key. Given for a table whose keys can change. */
+    currentKey?: (key: string) => string;
     rowAttrs?: (row: Row) => Record<string, string | number | undefined>;
     /** Receives the row, the column's ID and the cell's inner width in px. */
     cell: Snippet<[Row, string, number]>;
@@ -129,7 +131,8 @@
     return rowOffsets(rows.length, (index) => size + extra(index) + (headings?.has(index) ? HEADING_HEIGHT : 0));
   });
   const slice = $derived(visibleSlice(scrollTop, height - headHeight, offsets));
-  const activeKey = $derived(p.open || cursor);
+  const cursorKey = $derived(cursor !== null && p.currentKey ? p.currentKey(cursor) : cursor);
+  const activeKey = $derived(p.open || cursorKey);
   const activeIndex = $derived(activeKey === null ? -1 : p.rows.findIndex((row) => p.rowKey(row) === activeKey));
 
   $effect(() => {

@@ -4,7 +4,7 @@
   import ClientDrawer from '../clients/ClientDrawer.svelte';
   import ClientTable from '../clients/ClientTable.svelte';
   import ProblemList from '../clients/ProblemList.svelte';
-  import { clientKey, workersOf } from '../clients/rows';
+  import { clientKey, currentKey, workersOf } from '../clients/rows';
   import WorkerTable from '../clients/WorkerTable.svelte';
   import Banner from '../components/Banner.svelte';
   import QuickTabs from '../components/QuickTabs.svelte';
@@ -25,7 +25,7 @@
     { id: 'workers', label: 'Workers', n: ready ? workersOf(processes).length : undefined },
     { id: 'errors', label: 'Protocol errors', n: ready ? problems.length : undefined, warn: true },
   ]);
-  const open = $derived(route.place.params.open ?? '');
+  const open = $derived(currentKey(processes, route.place.params.open ?? ''));
   /** A worker's row opens its client. */
   const opened = $derived(processes.find((client) => clientKey(client) === open.split('/')[0]) ?? null);
 
