@@ -48,7 +48,7 @@ OURS = {
     "onceover-test-features": set(),
     "onceover-bench": {"onceover-engine", "onceover-wire", "onceover-store", "onceover-broker"},
     "onceover-fuzz": {"onceover-keyspace", "onceover-redis-server", "onceover-engine", "onceover-wire", "onceover-store"},
-    "onceover": {"onceover-activity", "onceover-args", "onceover-broker", "onceover-http", "onceover-inspect", "onceover-views", "onceover-backend-view", "onceover-connect", "onceover-maintenance", "onceover-terminal", "onceover-ui-files", "onceover-version"},
+    "onceover": {"onceover-activity", "onceover-args", "onceover-backend", "onceover-broker", "onceover-http", "onceover-inspect", "onceover-views", "onceover-backend-view", "onceover-connect", "onceover-maintenance", "onceover-terminal", "onceover-ui-files", "onceover-version"},
 }
 # Which crates may use a library: bytes, SQL, JSON for the window, sockets and the desktop each have one home.
 HOMES = {

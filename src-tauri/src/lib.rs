@@ -25,6 +25,7 @@ use crate::instance::Instance;
 use crate::log_tail::LogTail;
 use onceover_args::USAGE;
 use onceover_args::desktop::{self, Action, Launch};
+use onceover_backend::interrupt;
 use onceover_broker::signals::Signals;
 use onceover_broker::{DataLocation, STACK_BYTES};
 use onceover_maintenance::{self as maintenance, Maintenance, TargetFlags};
@@ -102,6 +103,8 @@ fn open(launch: Launch, log: LogTail) -> Result<(), ExitCode> {
             show(app);
         }
         if let RunEvent::Exit = event {
+            interrupt::begin_exit();
+            tauri::async_runtime::block_on(interrupt::wait_for_changes());
             app.state::<AppState>().stop();
         }
     });

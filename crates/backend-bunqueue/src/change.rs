@@ -5,7 +5,7 @@ use crate::bunqueue::last_read;
 use crate::checked::{self, Checkpoint};
 use crate::connection::Command;
 use crate::{Client, ServerKind, parse};
-use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal, RowLinks, sleep};
+use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal, RowLinks, interrupt, sleep};
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -78,7 +78,7 @@ impl Client {
     }
 
     async fn change_job(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
-        let (record, version) = self.versioned_record(&job.id).await?;
+        let (record, version) = interrupt::cancelable(self.versioned_record(&job.id)).await?;
         let checkpoint = self.connection.checkpoint();
         // bunqueue's lists and `GetJob` do not report the same options.
         let links = |job: &Job| RowLinks { options: None, ..job.links.clone() };

@@ -1,6 +1,7 @@
 //! Applies plans.
 
 use crate::budget::BATCH_SIZE;
+use crate::interrupt;
 use crate::tally::Counted;
 use crate::twins::Twins;
 use crate::{
@@ -9,8 +10,8 @@ use crate::{
 };
 use std::time::Duration;
 
-/// Job changes start with a small batch, which doubles while a batch takes less than [`QUICK_BATCH`]. An interrupt takes effect
-/// between batches, so it is prompt on a slow connection too.
+/// Job changes start with a small batch, which doubles while a batch takes less than [`QUICK_BATCH`]. Outcomes are reported between
+/// batches, so progress shows on a slow connection too.
 const FIRST_JOB_BATCH: usize = 10;
 const QUICK_BATCH: Duration = Duration::from_millis(500);
 
@@ -101,7 +102,7 @@ impl Guarded {
     pub(crate) async fn open<C>(&self, plan: Plan<C>, capability: Capability) -> Result<C> {
         self.check_write(capability)?;
         // A connection that was lost during the confirmation shows only when it is used.
-        self.counted_error(self.now().await)?;
+        self.counted_error(interrupt::cancelable(self.now()).await)?;
         let (backend, reconnects) = self.plan_server();
         self.counted_error(match plan.server {
             (planned, _) if planned != backend => Err(Error::server_changed()),
@@ -122,8 +123,8 @@ impl Guarded {
         mut on_skipped: impl FnMut(Job, Outcome),
     ) -> Result<Vec<Target<Job>>> {
         let jobs: Vec<Job> = targets.iter().map(|target| target.job.clone()).collect();
-        let (links, capabilities) =
-            (self.counted_error(self.links_with(twins, action, &jobs).await)?, self.capabilities());
+        let links = self.counted_error(interrupt::cancelable(self.links_with(twins, action, &jobs)).await)?;
+        let capabilities = self.capabilities();
         let skip_reason = |target: &Target<Job>, links: &JobLinks| {
             let is_named = |found: &Consequence| target.consequences.iter().any(|named| named.is_same_kind(found));
             let unnamed =
@@ -159,7 +160,10 @@ impl Guarded {
         self.check_write(capability)?;
         *self.last_twin.lock() = None;
         let timed_out = || Err(Error::new(ErrorKind::Unconfirmed, self.timed_out().message));
-        let change = async { self.in_time(change).await.unwrap_or_else(timed_out) };
+        let change = async {
+            interrupt::check()?;
+            self.in_time(change).await.unwrap_or_else(timed_out)
+        };
         match &self.counter {
             Some(counter) => counter.count(change).await,
             None => change.await,

@@ -44,6 +44,7 @@ mod guarded;
 mod identity;
 pub mod incidental;
 mod intent;
+pub mod interrupt;
 mod job;
 pub mod job_options;
 mod key;

@@ -3,7 +3,7 @@
 use crate::saved::{
     COPY_BYTES_MAX, CopyRead, CopyStore, Fate, JobCopy, LateCopy, ListOrder, current_store, needs_copy,
 };
-use crate::{Backend, BoxFuture, Error, ErrorKind, Guarded, Job, Outcome, Result};
+use crate::{Backend, BoxFuture, Error, ErrorKind, Guarded, Job, Outcome, Result, interrupt};
 use std::borrow::Cow;
 use std::sync::Arc;
 
@@ -114,7 +114,7 @@ impl Guarded {
             };
             if jobs.iter().any(|job| needs_copy(job.state) || job.links.has_deferred_add)
                 && current_store()?.retention().is_some()
-                && let Err(error) = self.read_into(&mut batch, jobs).await
+                && let Err(error) = interrupt::cancelable(self.read_into(&mut batch, jobs)).await
             {
                 batch.saved.discard();
                 return Err(error);

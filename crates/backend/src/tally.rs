@@ -2,7 +2,6 @@
 
 use crate::{AddResult, Cleaned, Error, ErrorKind, Outcome, QueueName, Result};
 use parking_lot::Mutex;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The combined result of one or more changes.
 #[derive(Clone, Debug, Default)]
@@ -36,18 +35,12 @@ impl Tally {
 pub struct ChangeCounter {
     before_change: Box<dyn Fn(&Tally) + Send + Sync>,
     tally: Mutex<Tally>,
-    is_interrupted: AtomicBool,
 }
 
 impl ChangeCounter {
     /// `before_change` is called before each change is sent.
     pub fn new(before_change: impl Fn(&Tally) + Send + Sync + 'static) -> ChangeCounter {
-        ChangeCounter { before_change: Box::new(before_change), tally: Mutex::default(), is_interrupted: false.into() }
-    }
-
-    /// Makes every further change fail with [`ErrorKind::Interrupted`]. A batch that has been sent is completed.
-    pub fn interrupt(&self) {
-        self.is_interrupted.store(true, Ordering::Relaxed);
+        ChangeCounter { before_change: Box::new(before_change), tally: Mutex::default() }
     }
 
     pub fn tally(&self) -> Tally {
@@ -56,10 +49,7 @@ impl ChangeCounter {
 
     pub(crate) async fn count<T: Counted>(&self, change: impl Future<Output = Result<T>>) -> Result<T> {
         (self.before_change)(&self.tally());
-        let result = match self.is_interrupted.load(Ordering::Relaxed) {
-            true => Err(Error::new(ErrorKind::Interrupted, "The command was interrupted.")),
-            false => change.await,
-        };
+        let result = change.await;
         match &result {
             Ok(value) => self.record(value),
             Err(error) => self.tally.lock().fail(error.clone()),

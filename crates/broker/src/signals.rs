@@ -1,4 +1,4 @@
-//! Signal handling for the program that hosts a broker.
+//! Signal handling for a program that hosts a broker or makes a change.
 //!
 //! Ctrl-C, logout, `kill` and closing the terminal would normally end the process immediately. Catching them lets the host stop the broker
 //! gracefully, so that active jobs do not lose an attempt.
@@ -12,6 +12,26 @@ pub enum SignalAction {
     Shutdown,
     /// Reload files. By convention, this is the meaning of SIGHUP for a service without a terminal.
     Reload,
+}
+
+/// A signal that ends a process by default.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StopSignal {
+    HangUp,
+    Interrupt,
+    Terminate,
+}
+
+impl StopSignal {
+    /// Returns the exit code with which a shell reports the signal.
+    #[must_use]
+    pub fn exit_code(self) -> u8 {
+        match self {
+            StopSignal::HangUp => 129,
+            StopSignal::Interrupt => 130,
+            StopSignal::Terminate => 143,
+        }
+    }
 }
 
 /// Receives the signals that arrive after its creation.
@@ -49,9 +69,17 @@ impl Signals {
         })
     }
 
-    /// Waits for the next signal.
+    /// Waits for the next signal, and returns what it means for a broker.
     pub async fn next(&mut self) -> SignalAction {
-        let Signals { interrupt, terminate, hang_up, has_terminal, _file_too_large } = self;
+        match self.receive().await {
+            StopSignal::HangUp if !self.has_terminal => SignalAction::Reload,
+            _ => SignalAction::Shutdown,
+        }
+    }
+
+    /// Waits for the next signal.
+    pub async fn receive(&mut self) -> StopSignal {
+        let Signals { interrupt, terminate, hang_up, .. } = self;
         let hung_up = async {
             match hang_up {
                 Some(signal) => signal.recv().await,
@@ -59,9 +87,9 @@ impl Signals {
             }
         };
         tokio::select! {
-            _ = interrupt.recv() => SignalAction::Shutdown,
-            _ = terminate.recv() => SignalAction::Shutdown,
-            _ = hung_up => if *has_terminal { SignalAction::Shutdown } else { SignalAction::Reload },
+            _ = interrupt.recv() => StopSignal::Interrupt,
+            _ = terminate.recv() => StopSignal::Terminate,
+            _ = hung_up => StopSignal::HangUp,
         }
     }
 }
@@ -99,15 +127,20 @@ impl Signals {
         Ok(Signals { interrupt, stop, close: ctrl_close()?, log_off: ctrl_logoff()?, shut_down: ctrl_shutdown()? })
     }
 
-    /// Waits for the next event.
+    /// Waits for the next event, and returns what it means for a broker.
     pub async fn next(&mut self) -> SignalAction {
-        tokio::select! {
-            _ = self.interrupt.recv() => {}
-            _ = self.stop.recv() => {}
-            _ = self.close.recv() => {}
-            _ = self.log_off.recv() => {}
-            _ = self.shut_down.recv() => {}
-        }
+        self.receive().await;
         SignalAction::Shutdown
+    }
+
+    /// Waits for the next event.
+    pub async fn receive(&mut self) -> StopSignal {
+        tokio::select! {
+            _ = self.interrupt.recv() => StopSignal::Interrupt,
+            _ = self.stop.recv() => StopSignal::Interrupt,
+            _ = self.close.recv() => StopSignal::HangUp,
+            _ = self.log_off.recv() => StopSignal::Terminate,
+            _ = self.shut_down.recv() => StopSignal::Terminate,
+        }
     }
 }

@@ -43,8 +43,6 @@ use std::sync::Arc;
 const FAILURE: u8 = 1;
 /// The exit code for a key, job or rule that is missing or has changed.
 const CHANGED: u8 = 3;
-/// The exit code with which a shell reports Ctrl-C.
-const INTERRUPTED: u8 = 130;
 
 const NO_QUEUES: &str =
     "The broker has no queues. For queues on a Redis server, pass its address, such as redis://127.0.0.1:6379.";
@@ -73,10 +71,10 @@ async fn execute(mut request: Request) -> Result<u8, Error> {
     let recorder = Recorder::new(Source::Cli, &address, change, &archive).await;
     let result = tokio::select! {
         biased;
-        () = recorder.watch_interrupts() => {
+        signal = recorder.watch_interrupts() => {
             note(format!("Interrupted after changing {}. More may have been changed.", recorder.abandon()));
             saved::print_receipt(&archive, &address);
-            return Ok(INTERRUPTED);
+            return Ok(signal.exit_code());
         }
         result = with_store(archive.clone(), Box::pin(dispatch(request, Some(&recorder), &archive))) => result,
     };
@@ -86,7 +84,11 @@ async fn execute(mut request: Request) -> Result<u8, Error> {
         Ok(_) => Completion::Normal,
         Err(error) => Completion::Error(error.clone()),
     });
-    result.map(|code| if recorder.was_interrupted() { INTERRUPTED } else { code })
+    let Some(signal) = recorder.interrupted_by() else { return result };
+    if let Err(error) = result {
+        terminal::error("onceoverd", &error.message);
+    }
+    Ok(signal.exit_code())
 }
 
 /// Connects to a server and prints its warnings. `hint` is added to the error if the server is unreachable.

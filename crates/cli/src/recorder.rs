@@ -5,33 +5,29 @@ use onceover_activity::saved::Archive;
 use onceover_activity::{ActivityLog, Change, Ending, Location, Outcome, Recording, Server, Source, Verb};
 use onceover_args::client::ReplayOf;
 use onceover_args::client::{Operation, RuleAction};
+use onceover_backend::interrupt::{self, RunningChange};
 use onceover_backend::{ChangeCounter, Error, ErrorKind, Guarded, JobChange, QueueName, Tally, WriteAccess};
 use onceover_broker::common::config::data_file;
+use onceover_broker::signals::{Signals, StopSignal};
 use onceover_connect::ServerUrl;
 use onceover_terminal as terminal;
 use std::io;
 use std::sync::{Arc, OnceLock};
-#[cfg(unix)]
-use tokio::signal::unix::{Signal as CtrlC, SignalKind, signal};
-#[cfg(windows)]
-use tokio::signal::windows::{CtrlC, ctrl_c};
 use tokio::sync::mpsc;
 
 const CHANGED: &str = "A key, job or rule was missing, had changed, or did not allow the change.";
-
-#[cfg(unix)]
-fn ctrl_c() -> io::Result<CtrlC> {
-    signal(SignalKind::interrupt())
-}
 
 /// Grants write access, and records whatever is done with it.
 pub struct Recorder {
     recording: Arc<Recording>,
     counter: Arc<ChangeCounter>,
-    /// Receives the Ctrl-C handler, which must be installed before the first change is sent.
-    interrupt_watcher: Arc<OnceLock<mpsc::Sender<io::Result<CtrlC>>>>,
+    /// Receives the signal handlers, which must be installed before the first change is sent.
+    interrupt_watcher: Arc<OnceLock<mpsc::Sender<io::Result<Signals>>>>,
+    /// The first signal that was received.
+    signal: OnceLock<StopSignal>,
     /// Why the command refused its change without sending it.
     refusal: OnceLock<String>,
+    _running: RunningChange,
 }
 
 /// How the command or tool ended, apart from the changes that it sent.
@@ -66,30 +62,47 @@ impl Recorder {
             started.resolve_queue(|_| tally.queue.as_ref().map(QueueName::short));
             started.start();
             if let Some(Ok(watcher)) = watcher.get().map(mpsc::Sender::try_reserve) {
-                watcher.send(ctrl_c());
+                watcher.send(Signals::listen());
             }
         });
-        Recorder { recording, counter: Arc::new(counter), interrupt_watcher, refusal: OnceLock::new() }
+        Recorder {
+            recording,
+            counter: Arc::new(counter),
+            interrupt_watcher,
+            signal: OnceLock::new(),
+            refusal: OnceLock::new(),
+            _running: RunningChange::start(),
+        }
     }
 
-    /// Makes Ctrl-C stop the change after its current batch, so that the command can report what it has done. Returns at a second
-    /// Ctrl-C. Until the first change is sent, Ctrl-C ends the process as usual.
-    pub async fn watch_interrupts(&self) {
+    /// Makes a signal stop the change after its current step, so that the command can report what it has done. Returns the signal if the
+    /// command must exit sooner: at a second Ctrl-C, or after a time limit for any other signal. Until the first change is sent, a
+    /// signal ends the process as usual.
+    pub async fn watch_interrupts(&self) -> StopSignal {
         let (watcher, mut handlers) = mpsc::channel(1);
         self.interrupt_watcher.get_or_init(|| watcher);
-        if let Some(Ok(mut interrupts)) = handlers.recv().await {
-            drop(handlers);
-            interrupts.recv().await;
-            self.counter.interrupt();
-            terminal::note("Stopping after the current batch. Press Ctrl-C again to exit now.");
-            interrupts.recv().await;
-            return;
+        let Some(Ok(mut signals)) = handlers.recv().await else { return std::future::pending().await };
+        drop(handlers);
+        let signal = signals.receive().await;
+        self.signal.get_or_init(|| signal);
+        interrupt::begin_exit();
+        if signal == StopSignal::Interrupt {
+            terminal::note("Stopping after the current step. Press Ctrl-C again to exit now.");
+            if signals.receive().await == StopSignal::Interrupt {
+                return signal;
+            }
+        } else {
+            terminal::note("Stopping after the current step.");
         }
-        std::future::pending().await
+        // Ignores further signals, because `timeout` and a closing terminal send theirs twice.
+        interrupt::wait_for_changes().await;
+        signal
     }
 
-    pub fn was_interrupted(&self) -> bool {
-        self.counter.tally().error.is_some_and(|error| error.kind == ErrorKind::Interrupted)
+    /// Returns the signal that has stopped the change before its end.
+    pub fn interrupted_by(&self) -> Option<StopSignal> {
+        let error = self.counter.tally().error?;
+        self.signal.get().copied().filter(|_| error.kind == ErrorKind::Interrupted)
     }
 
     /// Records a command that was ended while a change was in flight, and returns the number of items that it certainly changed.

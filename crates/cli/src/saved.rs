@@ -133,7 +133,7 @@ pub async fn bring_back(
     let sent = with_progress(archive, plan.total(), plan.apply(&copies, &print)).await;
     note(sent.message());
     if let Some(error) = &sent.error
-        && recorder.is_some_and(Recorder::was_interrupted)
+        && recorder.and_then(Recorder::interrupted_by).is_some()
     {
         note(&error.message);
         if !args.again {

@@ -13,6 +13,7 @@ use onceover_activity::{ActivityLog, Location, Source};
 use onceover_args::USAGE;
 use onceover_args::daemon::{self, Action, Settings, UiPort};
 use onceover_args::health::HealthCheck;
+use onceover_backend::interrupt;
 use onceover_backend_view::Connections;
 use onceover_broker::common::config::default_data_folder;
 use onceover_broker::http_config::RemoteAccess;
@@ -225,7 +226,9 @@ async fn serve(settings: Settings) -> Result<(), Error> {
         closed = wait_for_stdin_close(), if settings.exit_on_stdin_close => closed,
         error = wait_for_error(handle) => Err(error),
     };
+    interrupt::begin_exit();
     tracing::info!("stopping");
+    interrupt::wait_for_changes().await;
     drop((interface, maintenance));
     // Stops on another thread, because this one must keep running to close the WebSockets. The broker catches its own panics.
     let _ = tokio::task::spawn_blocking(move || {

@@ -15,7 +15,7 @@ use onceover_actions::saved::server_key;
 use onceover_activity::saved::{Archive, SavedJobs};
 use onceover_activity::{ActivityLog, Recording, Server};
 use onceover_backend::saved::with_store;
-use onceover_backend::{BoxFuture, Error, QueueName};
+use onceover_backend::{BoxFuture, Error, QueueName, interrupt};
 use onceover_backend_view::{Connections, Editor, build_address, parse_address};
 use onceover_broker::{BrokerHandle, BrokerStatus, DataLocation};
 use onceover_connect::ServerUrl;
@@ -184,11 +184,27 @@ impl Inspector {
     }
 
     async fn respond(&self, request: &Value) -> Result<Value, ApiError> {
-        let Envelope { at, plan, epoch, request } =
-            Envelope::parse(request).map_err(|cause| error(ApiErrorCode::BadRequest, cause))?;
+        let envelope = Envelope::parse(request).map_err(|cause| error(ApiErrorCode::BadRequest, cause))?;
+        let Envelope { at, plan, request, .. } = &envelope;
         let is_poll = matches!(request, Request::Connection(_) | Request::QueueQuery(QueueQuery::Overview));
         let archive = self.open_archive(at.as_deref(), plan.as_deref(), !is_poll);
-        let recording = self.start_recording(at.as_deref(), &request, &archive);
+        let reply = match self.start_recording(at.as_deref(), request, &archive) {
+            Some(recording) => {
+                let inspector = self.clone();
+                let change = async move {
+                    let reply = inspector.handle_envelope(envelope, archive).await;
+                    recording.finish(activity::ending(&reply));
+                    reply
+                };
+                interrupt::detached(change).await?
+            }
+            None => self.handle_envelope(envelope, archive).await,
+        };
+        serde_json::to_value(&reply?).map_err(|cause| error(ApiErrorCode::Internal, cause))
+    }
+
+    async fn handle_envelope(&self, envelope: Envelope, archive: Arc<Archive>) -> Result<Reply, ApiError> {
+        let Envelope { at, plan, epoch, request } = envelope;
         let handling: BoxFuture<'_, _> = match &at {
             Some(address) => Box::pin(self.handle_remote(address, request, plan.as_deref(), epoch, &archive)),
             None => Box::pin(self.handle_local(request, plan.as_deref(), &archive)),
@@ -197,8 +213,7 @@ impl Inspector {
         if let Ok(Reply::Action(result)) = &mut reply {
             add_receipt(result, &archive);
         }
-        recording.inspect(|recording| recording.finish(activity::ending(&reply)));
-        serde_json::to_value(&reply?).map_err(|cause| error(ApiErrorCode::Internal, cause))
+        reply
     }
 
     /// Builds the notification that the UI receives for a new revision.

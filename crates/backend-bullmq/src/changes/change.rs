@@ -8,7 +8,7 @@ use crate::transport::connection::Connection;
 use crate::transport::keyspace::{Flavor, Keyspace};
 use crate::transport::servers::Servers;
 use crate::transport::value::{list, text};
-use onceover_backend::{CleanBatch, Cleaned, Error, Job, JobChange, Outcome, Refusal};
+use onceover_backend::{CleanBatch, Cleaned, Error, Job, JobChange, Outcome, Refusal, interrupt};
 use redis::Value;
 
 /// Applies the change to each job, and returns one outcome per job.
@@ -23,6 +23,7 @@ pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Resul
                 crate::transport::mistyped::check_writable(&conn, &keyspace).await?;
             }
             for job in same_queue {
+                interrupt::check()?;
                 outcomes.push(change_job(&conn, &keyspace, flavor, job, change).await?);
             }
         }

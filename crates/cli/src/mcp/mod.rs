@@ -21,7 +21,8 @@ use onceover_actions::saved::server_key;
 use onceover_activity::Source;
 use onceover_activity::saved::{Archive, SavedJobs};
 use onceover_backend::saved::with_store;
-use onceover_backend::{Backend, Error, ErrorKind};
+use onceover_backend::{Backend, Error, ErrorKind, interrupt};
+use onceover_broker::signals::{Signals, StopSignal};
 use onceover_connect::{AllQueues, NamedQueue, ServerUrl};
 use onceover_terminal as terminal;
 use rmcp::handler::server::router::tool::ToolRouter;
@@ -221,7 +222,7 @@ fn error_response(message: String) -> CallToolResponse {
     CallToolResult::error(vec![ContentBlock::text(message)]).into()
 }
 
-/// Serves requests until the client disconnects.
+/// Serves requests until the client disconnects or a signal arrives.
 pub async fn serve(
     address: ServerUrl,
     address_hint: Option<&'static str>,
@@ -246,6 +247,21 @@ pub async fn serve(
         server: Mutex::default(),
         has_server_changed: false.into(),
     };
+    let result = tokio::select! {
+        biased;
+        Ok(signal) = wait_for_signal(), if allow_changes => Ok(signal.exit_code()),
+        result = serve_stdio(session) => result,
+    };
+    interrupt::begin_exit();
+    interrupt::wait_for_changes().await;
+    result
+}
+
+async fn wait_for_signal() -> std::io::Result<StopSignal> {
+    Ok(Signals::listen()?.receive().await)
+}
+
+async fn serve_stdio(session: Session) -> Result<u8, Error> {
     let error_message =
         |error: &dyn std::fmt::Display| Error::new(ErrorKind::Other, format!("MCP connection failed: {error}"));
     let (transport, writer) = relay::start();
