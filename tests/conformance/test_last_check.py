@@ -107,6 +107,20 @@ def test_redis_keeps_a_job_that_is_edited_after_its_copy(t, command):
 
 
 @on("onceover")
+@pytest.mark.parametrize("change", ["grown", "gone"])
+def test_copies_that_are_read_together_survive_a_changed_job(t, change):
+    def race():
+        if change == "gone":
+            return t.server.wire.call("Cancel", id=jobs[1])
+        return t.server.wire.call("Update", id=jobs[1], data={"v": "x" * 100_000})
+
+    jobs = [t.server.add("q", {"v": n}) for n in range(3)]
+    code, error, _ = confirm_with_race(t, ["remove", "--all", "--state", "waiting"], race, lambda chunk: chunk.count(b"GetJob") == len(jobs))
+    removed = rows(*in_queue(t, "jobs", "--removed", "--change", error.split()[-1]))
+    assert (code, {row["id"]: row["data"]["v"] for row in removed}) == (3, {jobs[0]: 0, jobs[2]: 2})
+
+
+@on("onceover")
 def test_a_broker_without_versions_gets_a_plain_removal(t):
     def hook(command, forward):
         command.pop("withVersion", None)

@@ -57,7 +57,7 @@ impl Connection {
         commands: &[&[u8]],
     ) -> Result<Vec<Option<Pipelined>>, Error> {
         let mut slot = self.lock_checked(since).await?;
-        match self.run_pipeline(&mut slot, commands, &|| false).await {
+        match self.run_pipeline(&mut slot, commands, ANY_SIZE, &|| false).await {
             Err(error) if error.kind == ErrorKind::Unreachable => Err(Error::unconfirmed(&self.endpoint())),
             responses => responses,
         }

@@ -182,13 +182,15 @@ impl Connection {
         commands: &[&[u8]],
         keep_waiting: &(dyn Fn() -> bool + Sync),
     ) -> Result<Vec<Option<Pipelined>>, Error> {
-        self.run_pipeline(&mut *self.transport.lock().await, commands, keep_waiting).await
+        self.run_pipeline(&mut *self.transport.lock().await, commands, ANY_SIZE, keep_waiting).await
     }
 
+    /// Closes the connection instead of reading a response above `max_bytes`.
     pub(crate) async fn run_pipeline(
         &self,
         slot: &mut Option<Transport>,
         commands: &[&[u8]],
+        max_bytes: usize,
         keep_waiting: &(dyn Fn() -> bool + Sync),
     ) -> Result<Vec<Option<Pipelined>>, Error> {
         let lost = |error| {
@@ -197,7 +199,8 @@ impl Connection {
         let Some(Transport::Tcp(mut stream, mut frames)) = slot.take() else {
             return Err(lost(io::Error::from(io::ErrorKind::NotConnected)));
         };
-        let responses = pipeline::run(&mut stream, &mut frames, commands, keep_waiting).await.map_err(lost)?;
+        let responses =
+            pipeline::run(&mut stream, &mut frames, commands, max_bytes, keep_waiting).await.map_err(lost)?;
         *slot = Some(Transport::Tcp(stream, frames));
         if responses.iter().any(Option::is_none) && keep_waiting() {
             return Err(rate_limit::error());
@@ -363,6 +366,33 @@ async fn exchange_tcp(
     });
     stream.write_all(&frame).await?;
     stream.flush().await?;
+    let keeps_body = matches!(request, Command::Packed { .. });
+    let receive = |body: &[u8]| Received {
+        tree: to_json_value(body),
+        body: Bytes::copy_from_slice(if keeps_body { body } else { &[] }),
+    };
+    let response = read_frame(&mut stream, &mut frames, max_bytes, receive).await?;
+    Ok((Transport::Tcp(stream, frames), response))
+}
+
+pub(crate) async fn read_with_body(
+    stream: &mut Stream,
+    frames: &mut FrameDecoder,
+    max_bytes: usize,
+) -> io::Result<Received> {
+    read_frame(stream, frames, max_bytes, |body| Received {
+        tree: to_json_value(body),
+        body: Bytes::copy_from_slice(body),
+    })
+    .await
+}
+
+async fn read_frame<T>(
+    stream: &mut Stream,
+    frames: &mut FrameDecoder,
+    max_bytes: usize,
+    parse: impl Fn(&[u8]) -> T,
+) -> io::Result<T> {
     let length = loop {
         if let Some(header) = frames.buffer().first_chunk() {
             break u32::from_be_bytes(*header);
@@ -377,20 +407,6 @@ async fn exchange_tcp(
     if length as usize > max_bytes {
         return Err(too_large(max_bytes));
     }
-    let keeps_body = matches!(request, Command::Packed { .. });
-    let receive = |body: &[u8]| Received {
-        tree: to_json_value(body),
-        body: Bytes::copy_from_slice(if keeps_body { body } else { &[] }),
-    };
-    let response = read_frame(&mut stream, &mut frames, receive).await?;
-    Ok((Transport::Tcp(stream, frames), response))
-}
-
-pub(crate) async fn read_with_body(stream: &mut Stream, frames: &mut FrameDecoder) -> io::Result<Received> {
-    read_frame(stream, frames, |body| Received { tree: to_json_value(body), body: Bytes::copy_from_slice(body) }).await
-}
-
-async fn read_frame<T>(stream: &mut Stream, frames: &mut FrameDecoder, parse: impl Fn(&[u8]) -> T) -> io::Result<T> {
     loop {
         match frames.next_frame() {
             NextFrame::Payload(response) => {

@@ -4,11 +4,17 @@ use crate::onceover::adds::AddPages;
 use crate::onceover::logged_add::{job_fields, requests};
 use crate::packed::PackedRecord;
 use crate::{Client, Push, ServerKind, parse, replay};
+use onceover_backend::budget::{LARGE_BYTES, ROUND_TRIP_BYTES};
 use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, Tie, check_size};
 use onceover_backend::{AddRequest, AddsMode, Decision, Error, ErrorKind, Job, LogSelection, Pages};
 use onceover_engine::model::job_spec::Payload;
 use onceover_wire::json::to_json;
 use serde_json::Value;
+
+/// The jobs whose records are read in one round trip, if all are small.
+const GROUP_SIZE: usize = ROUND_TRIP_BYTES / LARGE_BYTES;
+/// Leaves room for the rest of a record.
+const SMALL_PAYLOAD_BYTES: u64 = LARGE_BYTES as u64 / 4;
 
 /// The fields of a `PUSH` command that refer to other jobs.
 const TIE_FIELDS: [&str; 9] = [
@@ -66,19 +72,34 @@ impl Client {
         let as_json = !self.connection.accepts_packed().await?;
         let mut copies = Vec::new();
         let mut bytes = 0;
-        for job in jobs {
-            let copy = self.read_copy(job, as_json).await;
-            match &copy {
-                Ok(Some(copy)) => bytes += copy.bytes(),
-                Err(error) if error.kind == ErrorKind::Unreachable => return Err(error.clone()),
-                _ => {}
-            }
-            copies.push(copy);
-            if bytes > COPY_BYTES_MAX {
-                break;
+        for group in jobs.chunks(GROUP_SIZE) {
+            let mut records = self.read_together(group).await.unwrap_or_default().into_iter();
+            for job in group {
+                let copy = match records.next() {
+                    Some(record) => self.copy_of(record).await,
+                    None => self.read_copy(job, as_json).await,
+                };
+                match &copy {
+                    Ok(Some(copy)) => bytes += copy.bytes(),
+                    Err(error) if error.kind == ErrorKind::Unreachable => return Err(error.clone()),
+                    _ => {}
+                }
+                copies.push(copy);
+                if bytes > COPY_BYTES_MAX {
+                    return Ok(copies);
+                }
             }
         }
         Ok(copies)
+    }
+
+    /// Returns `None` if the jobs must be read one by one. On bunqueue, they always are, because a repeated read would use up its rate limit.
+    async fn read_together(&self, jobs: &[Job]) -> Option<Vec<PackedRecord>> {
+        let is_small = |job: &Job| job.data.bytes().is_some_and(|bytes| bytes <= SMALL_PAYLOAD_BYTES);
+        if self.kind == ServerKind::Bunqueue || self.connection.is_http() || !jobs.iter().all(is_small) {
+            return None;
+        }
+        self.connection.read_small_records(jobs).await
     }
 
     async fn read_copy(&self, listed: &Job, as_json: bool) -> CopyRead {

@@ -3,9 +3,11 @@
 //! The HTTP API of an older Onceover accepts only JSON. On such a link, a payload that JSON could change is refused.
 
 use crate::connection::{Command, Connection};
+use crate::pipeline::Pipelined;
 use crate::response::Response;
 use bytes::{Bytes, BytesMut};
-use onceover_backend::{Error, ErrorKind};
+use onceover_backend::budget::LARGE_BYTES;
+use onceover_backend::{Error, ErrorKind, Job};
 use onceover_wire::json::{from_json, to_json_value, write_json};
 use onceover_wire::msgpack::{Raw, Value as Packed};
 use serde_json::{Value, json};
@@ -42,6 +44,21 @@ impl Connection {
             },
         };
         Ok(Some(PackedRecord { record, data }))
+    }
+
+    /// Downloads the records of small jobs over TCP in one round trip. Returns `None` unless all exist and are still small.
+    pub(crate) async fn read_small_records(&self, jobs: &[Job]) -> Option<Vec<PackedRecord>> {
+        let requests: Vec<BytesMut> = jobs.iter().map(|job| pack(&json!({ "cmd": "GetJob", "id": job.id }))).collect();
+        let requests: Vec<&[u8]> = requests.iter().map(AsRef::as_ref).collect();
+        let mut slot = self.transport.lock().await;
+        let mut records = Vec::with_capacity(jobs.len());
+        for received in self.run_pipeline(&mut slot, &requests, LARGE_BYTES, &|| false).await.ok()? {
+            let Pipelined { response, body, .. } = received?;
+            let job = field(Raw::parse_response(&body).ok()?, "job")?;
+            let data = field(job, "data").map(|data| body.slice_ref(data.bytes()));
+            records.push(PackedRecord { record: response.ok()?["job"].take(), data: Ok(data) });
+        }
+        Some(records)
     }
 
     /// Sends a MessagePack command like [`Connection::execute`].

@@ -24,6 +24,7 @@ pub async fn run(
     stream: &mut Stream,
     frames: &mut FrameDecoder,
     commands: &[&[u8]],
+    max_bytes: usize,
     keep_waiting: &(dyn Fn() -> bool + Sync),
 ) -> io::Result<Vec<Option<(usize, Received)>>> {
     let mut responses = vec![None; commands.len()];
@@ -42,7 +43,8 @@ pub async fn run(
         with_timeout(stream.write_all(&out)).await?;
         with_timeout(stream.flush()).await?;
         let mut accepted = 0;
-        for (position, (index, response)) in read_responses(stream, frames, &pending).await?.into_iter().enumerate() {
+        let received = read_responses(stream, frames, &pending, max_bytes).await?;
+        for (position, (index, response)) in received.into_iter().enumerate() {
             if !is_rate_limited(&response.tree) {
                 responses[index] = Some((position, response));
                 accepted += 1;
@@ -67,11 +69,12 @@ async fn read_responses(
     stream: &mut Stream,
     frames: &mut FrameDecoder,
     ids: &[usize],
+    max_bytes: usize,
 ) -> io::Result<Vec<(usize, Received)>> {
     let mut pending: BTreeSet<usize> = ids.iter().copied().collect();
     let (mut responses, mut without_id) = (Vec::new(), Vec::new());
     for _ in ids {
-        let response = with_timeout(read_with_body(stream, frames)).await?;
+        let response = with_timeout(read_with_body(stream, frames, max_bytes)).await?;
         match response.tree["reqId"].as_str().and_then(|id| id.parse().ok()) {
             Some(id) if pending.remove(&id) => responses.push((id, response)),
             // The server cannot return the ID of a command that it fails to decode.
