@@ -79,6 +79,17 @@ def test_a_job_is_prioritized_only_if_its_workers_read_that_set(t, version, stat
     assert (t.server.state("q", back["job"]), t.server.redis("HGET", f"bull:q:{back['job']}", "priority")) == (expected, "2")
 
 
+@on("bullmq")
+def test_only_a_saved_job_can_have_a_priority_on_bullmq_3(t):
+    replay = in_queue(t, "replay", t.server.add_in_state("q", "failed", priority=2), "--yes")
+    t.server.redis("HDEL", "bull:q:meta", "version")
+    run(*replay)
+    t.server.redis("ZADD", "bull:q:priority", 2, t.server.add("q"))
+    assert "needs BullMQ 4" in run(*replay, code=1).stderr
+    [back] = undo(remove_all(t, "failed"))
+    assert t.server.state("q", back["job"]) == "waiting"
+
+
 @pytest.mark.parametrize("server", [(BullMq, "bullmq4")], ids=["bullmq4"])
 def test_a_waiting_job_with_a_priority_keeps_its_place(t):
     for queue in ["q", "untouched"]:

@@ -198,6 +198,9 @@ async fn check_queue(
     mistyped::check_writable(conn, keyspace).await?;
     if has_priority {
         libraries::check_priority(conn, keyspace).await?;
+        if job.saved_state.is_none() {
+            libraries::check_unrecorded_v3(conn, keyspace, version).await?;
+        }
     }
     Ok(version)
 }

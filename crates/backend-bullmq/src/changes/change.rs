@@ -2,6 +2,7 @@
 
 use crate::changes::script::{self, source};
 use crate::changes::{bull, control};
+use crate::keys::libraries::NO_PRIORITIES;
 use crate::layout::flavor;
 use crate::layout::waiting::SEARCH_DEPTH;
 use crate::transport::connection::Connection;
@@ -84,9 +85,7 @@ pub fn outcome(response: &Value) -> Outcome {
         Some("owns-children") => Refusal::OwnsChildren.into(),
         Some("next-run") => Refusal::NextRun.into(),
         Some("in-group") => Refusal::InGroup.into(),
-        Some("no-priorities") => Outcome::Refused(
-            "A job with a priority needs BullMQ 4 or later. BullMQ 3 or Bull uses this queue, and would never find the job.".to_owned(),
-        ),
+        Some("no-priorities") => Outcome::Refused(NO_PRIORITIES.to_owned()),
         Some("not-a-job") => Outcome::Refused("The Redis key with this ID holds other data, not a job.".to_owned()),
         Some("too-deep") => {
             Outcome::Refused("The job is too deep in a long list. Searching for it would block Redis.".to_owned())

@@ -17,6 +17,8 @@ use std::collections::BTreeMap;
 const FIRST_RECORDED_MAJOR: u64 = 3;
 /// The events that are searched for traces of older libraries.
 const EVENTS_MAX: usize = 2_000;
+pub const NO_PRIORITIES: &str =
+    "A job with a priority needs BullMQ 4 or later. BullMQ 3 or Bull uses this queue, and would never find the job.";
 
 /// The version of BullMQ for Node.js that last opened a queue. An unknown version compares as the oldest. `scripts/layout.lua`
 /// interprets it the same way.
@@ -103,6 +105,18 @@ pub async fn check_priority(conn: &Connection, keyspace: &Keyspace) -> Result<()
     } else {
         Ok(())
     }
+}
+
+/// Fails if a queue without a recorded version keeps priorities as BullMQ 3 does. Its workers never read the `prioritized` set.
+pub async fn check_unrecorded_v3(conn: &Connection, keyspace: &Keyspace, version: Version) -> Result<(), Error> {
+    if version.0.is_some() {
+        return Ok(());
+    }
+    let key_type = conn.query_one(cmd("TYPE").arg(keyspace.key("priority"))).await?;
+    if text(&key_type).as_deref() == Some("zset") {
+        return Err(Error::new(ErrorKind::Forbidden, NO_PRIORITIES));
+    }
+    Ok(())
 }
 
 /// Decides for each key that has no TTL and no owner job whether the next add frees it. That depends on the library that sends the
