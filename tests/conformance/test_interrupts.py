@@ -12,7 +12,7 @@ from conformance.drivers import HOUR
 from conformance.test_bunqueue_races import ADD, payloads, saved
 from conformance.test_last_check import RATE_LIMITED
 from conformance.test_replace_races import edit
-from conformance.test_saved_jobs import copies, in_queue, on, rows, undo
+from conformance.test_saved_jobs import copies, in_queue, on, rows, run, undo
 from kit.assertions import PATIENCE_S, contains, until
 from kit.mcp import Mcp
 from kit.prompt import Prompt
@@ -149,6 +149,25 @@ def test_a_signal_ends_a_wait_for_the_rate_limit(t, removed):
         code, _, error = prompt.confirm()
     contains(error, "The change was interrupted")
     assert (code, len(copies(t.address)), len(payloads(t))) == (143, removed, 3 - removed)
+
+
+@on("bunqueue")
+def test_a_bring_back_that_is_signaled_at_the_rate_limit_can_be_continued(t):
+    def limit(command, forward):
+        if relay.requests["PUSH"] < 2:
+            return forward(command)
+        prompt.process.terminate()
+        return RATE_LIMITED
+
+    add_jobs(t, 3)
+    removal = run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes")).stderr
+    with Relay(t.server.port, limit) as relay:
+        prompt = Prompt("replay", t.server.address(port=relay.port), "--queue", "q", "--change", removal.split()[-1])
+        code, _, error = prompt.confirm()
+    contains(error, "To continue, repeat the command")
+    assert (code, payloads(t), last_entry()["outcome"]) == (143, [0], "partial")
+    undo(removal)
+    assert payloads(t) == [0, 1, 2]
 
 
 @on("bunqueue")

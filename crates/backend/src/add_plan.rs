@@ -1,7 +1,7 @@
 //! The plan of every single add: a new job, a replay, or a schedule's run. It names what the add would delete, and is not applied if the add
 //! would delete anything else.
 
-use crate::interrupt::{cancelable, shielded};
+use crate::interrupt::shielded;
 use crate::{
     AddEdits, AddRequest, AddResult, Backend, BoxFuture, Capability, Content, Guarded, Intent, Job, JobState, NewJob,
     OriginalAdd, Plan, Prediction, QueueName, Refusal, Result,
@@ -111,17 +111,21 @@ impl Guarded {
     pub fn add(&self, plan: Plan<AddJob>) -> BoxFuture<'_, Result<Result<AddResult, &'static str>>> {
         Box::pin(async move {
             let mut plan = self.open(plan, Capability::Add).await?;
-            let at_risk = self.counted_error(cancelable(self.work_at_risk(&plan)).await)?;
+            let at_risk = self.prepare_step(self.work_at_risk(&plan)).await?;
             // The versions are read first, so they cannot be those of a job that appears after the check or the copy.
             if plan.prediction.add.key.is_some() || plan.prediction.has_custom_id {
                 plan.request.may_delete =
-                    self.counted_error(self.read(self.backend.work_versions(&at_risk.jobs)).await)?;
+                    self.prepare_step(self.read(self.backend.work_versions(&at_risk.jobs))).await?;
             }
-            if let Some(change) = self.counted_error(cancelable(self.change_since(&plan)).await)? {
+            if let Some(change) = self.prepare_step(self.change_since(&plan)).await? {
                 return Ok(Err(change));
             }
+            let mut sending: BoxFuture<'_, _> = Box::pin(self.send_add(&plan, at_risk));
             // On bunqueue, `replace` is an add and a removal.
-            Ok(self.write_one(Capability::Add, shielded(self.send_add(&plan, at_risk))).await?.ok_or(OWNER_CHANGED))
+            if plan.request.job.replace {
+                sending = Box::pin(shielded(sending));
+            }
+            Ok(self.write_one(Capability::Add, sending).await?.ok_or(OWNER_CHANGED))
         })
     }
 

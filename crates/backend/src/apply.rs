@@ -102,7 +102,7 @@ impl Guarded {
     pub(crate) async fn open<C>(&self, plan: Plan<C>, capability: Capability) -> Result<C> {
         self.check_write(capability)?;
         // A connection that was lost during the confirmation shows only when it is used.
-        self.counted_error(interrupt::cancelable(self.now()).await)?;
+        self.prepare_step(self.now()).await?;
         let (backend, reconnects) = self.plan_server();
         self.counted_error(match plan.server {
             (planned, _) if planned != backend => Err(Error::server_changed()),
@@ -123,7 +123,7 @@ impl Guarded {
         mut on_skipped: impl FnMut(Job, Outcome),
     ) -> Result<Vec<Target<Job>>> {
         let jobs: Vec<Job> = targets.iter().map(|target| target.job.clone()).collect();
-        let links = self.counted_error(interrupt::cancelable(self.links_with(twins, action, &jobs)).await)?;
+        let links = self.prepare_step(self.links_with(twins, action, &jobs)).await?;
         let capabilities = self.capabilities();
         let skip_reason = |target: &Target<Job>, links: &JobLinks| {
             let is_named = |found: &Consequence| target.consequences.iter().any(|named| named.is_same_kind(found));
@@ -142,6 +142,12 @@ impl Guarded {
             }
         }
         Ok(unchanged)
+    }
+
+    /// Runs a read that the next step of a change needs. Its error, or an interrupt, is recorded as the end of the change.
+    pub fn prepare_step<T>(&self, read: impl Future<Output = Result<T>>) -> impl Future<Output = Result<T>> {
+        let read = Box::pin(read);
+        async move { self.counted_error(interrupt::cancelable(read).await) }
     }
 
     /// Reports an error that stops a change to the counter.

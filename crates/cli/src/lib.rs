@@ -36,6 +36,7 @@ use onceover_backend::saved::with_store;
 use onceover_backend::{Backend, Error, ErrorKind};
 use onceover_connect::{AllQueues, ServerUrl};
 use onceover_terminal::{self as terminal, is_confirmed, note, progress};
+use onceover_views::text::words::plural;
 use serde::Serialize;
 use std::sync::Arc;
 
@@ -51,7 +52,12 @@ const NO_QUEUES: &str =
 #[must_use]
 pub fn run(request: Request) -> u8 {
     let result = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime.block_on(execute(request)),
+        Ok(runtime) => {
+            let result = runtime.block_on(execute(request));
+            // Dropping the runtime would wait for an abandoned Redis request to time out.
+            runtime.shutdown_background();
+            result
+        }
         Err(error) => Err(Error::new(ErrorKind::Other, format!("operating system error: {error}"))),
     };
     result.unwrap_or_else(|error| {
@@ -72,7 +78,7 @@ async fn execute(mut request: Request) -> Result<u8, Error> {
     let result = tokio::select! {
         biased;
         signal = recorder.watch_interrupts() => {
-            note(format!("Interrupted after changing {}. More may have been changed.", recorder.abandon()));
+            note(format!("Interrupted after changing {}. More may have been changed.", plural(recorder.abandon(), "item")));
             saved::print_receipt(&archive, &address);
             return Ok(signal.exit_code());
         }

@@ -153,7 +153,13 @@ impl Recorder {
 }
 
 fn ending(tally: Tally) -> Ending {
-    if let Some(add) = tally.add.as_ref().filter(|_| tally.applied == 1) {
+    let is_stopped = tally.error.as_ref().is_some_and(|error| {
+        matches!(
+            error.kind,
+            ErrorKind::Interrupted | ErrorKind::Unreachable | ErrorKind::Unconfirmed | ErrorKind::ServerChanged
+        )
+    });
+    if let Some(add) = tally.add.as_ref().filter(|_| tally.applied == 1 && !is_stopped) {
         return Ending { changed: Some(1), ..Ending::of_add(add) };
     }
     let ending = Ending::of_items(tally.applied, tally.error.is_some() || tally.skipped > 0, tally.is_unconfirmed());

@@ -158,7 +158,10 @@ impl Error {
 /// Runs the HTTP server and the signal handler on this thread. The broker has its own threads.
 fn run(settings: Settings) -> Result<(), Error> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().thread_stack_size(STACK_BYTES).build()?;
-    runtime.block_on(serve(settings))
+    let result = runtime.block_on(serve(settings));
+    // Dropping the runtime would wait for an abandoned Redis request to time out.
+    runtime.shutdown_background();
+    result
 }
 
 /// Selects the system's clock, unless a test of a debug build supplies a clock file.

@@ -256,9 +256,12 @@ impl<'a> SavedSource<'a> {
             None if progress.skipped > 0 || progress.is_partial => refused(RefusalCode::Changed, progress.message()),
             None => done(progress.message()),
         };
-        let is_unconfirmed = progress.error.is_some_and(|error| error.kind == ErrorKind::Unconfirmed);
+        let is_unconfirmed = progress.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Unconfirmed);
         let queue = queues.first().filter(|_| queues.len() == 1).map(QueueName::short);
-        let ending = Ending { queue, ..Ending::of_items(progress.added, !result.ok, is_unconfirmed) };
+        let mut ending = Ending { queue, ..Ending::of_items(progress.added, !result.ok, is_unconfirmed) };
+        if let Some(error) = progress.error.filter(|error| error.kind == ErrorKind::Interrupted) {
+            ending = Ending { is_detail_safe: true, ..ending.because(error) };
+        }
         Ok(ActionResult { ending: Some(ending), ..result })
     }
 

@@ -334,9 +334,9 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
     let refused = |reason: &str| ActionError::Refused(reason.to_owned());
     let saved = copies.get(step.number)?.ok_or_else(|| refused("A copy was erased after the preview."))?;
     let backend = copies.backend(&saved.copy.job.queue)?;
-    let now = if saved.copy.job.runs_at.is_some() { backend.now().await? } else { 0 };
+    let now = if saved.copy.job.runs_at.is_some() { backend.prepare_step(backend.now()).await? } else { 0 };
     let request = linked(backend.request_of_copy(&saved.copy, now)?, step.seq);
-    let plan = backend.plan_request(&request, &AddEdits::default()).await?;
+    let plan = backend.prepare_step(backend.plan_request(&request, &AddEdits::default())).await?;
     if !creates_work(&plan) || plan.prediction.loss_versions().iter().any(|loss| !step.losses.contains(loss)) {
         return Err(refused("Another job took the key or ID after the preview."));
     }

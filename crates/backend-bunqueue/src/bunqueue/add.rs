@@ -7,6 +7,7 @@ use super::{postgres, replace_by_id, take_key};
 use crate::connection::Command;
 use crate::push::push_result;
 use crate::{Client, Push, checked, parse};
+use onceover_backend::interrupt::cancelable;
 use onceover_backend::{AddRequest, AddResult, Decision, Error, Job, JobState};
 use serde_json::json;
 
@@ -54,10 +55,10 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
     let job = &request.job;
     if let Some(id) = &job.id {
         // The server ignores such an add, but would delete the job if it failed while the add was on its way.
-        if let Some(used) = client.job_id(id, 0).await? {
+        if let Some(used) = cancelable(client.job_id(id, 0)).await? {
             return Ok(Some(AddResult::new(Decision::ExistingJobId, used.key)));
         }
-        let failed = read_job(client, id).await?.filter(|job| job.state == JobState::Failed);
+        let failed = cancelable(read_job(client, id)).await?.filter(|job| job.state == JobState::Failed);
         if failed.is_some_and(|failed| !may_delete(request, &failed)) {
             return Ok(None);
         }
@@ -72,7 +73,7 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
 async fn send_unchanged(client: &Client, request: &AddRequest) -> Result<Option<AddResult>, Error> {
     let job = &request.job;
     let owner = match &job.key {
-        Some(key) => owner_id(client, &request.queue.name, key).await?,
+        Some(key) => cancelable(owner_id(client, &request.queue.name, key)).await?,
         None => None,
     };
     let Some(sent) = SentAdd::send(client, request, &Push::from(request).encode()).await? else { return Ok(None) };

@@ -5,6 +5,7 @@ use super::last_read;
 use crate::packed::PackedRecord;
 use crate::response::Response;
 use crate::{Client, Push, checked, parse};
+use onceover_backend::interrupt::cancelable;
 use onceover_backend::saved::LateCopy;
 use onceover_backend::{AddRequest, AddResult, Decision, Error, Job, JobState};
 
@@ -29,10 +30,10 @@ impl<'a> SentAdd<'a> {
         let id = request.job.id.as_deref().filter(|id| !id.is_empty());
         let is_at_risk = |job: Job| job.state != JobState::Completed && !may_delete(request, &job);
         checked::retry(|| async {
-            let now = client.now().await?;
+            let now = cancelable(client.now()).await?;
             let checkpoint = client.connection().checkpoint();
             if let Some(id) = id
-                && read_job(client, id).await?.is_some_and(is_at_risk)
+                && cancelable(read_job(client, id)).await?.is_some_and(is_at_risk)
             {
                 return Ok(None);
             }
