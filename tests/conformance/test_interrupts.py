@@ -182,3 +182,17 @@ def test_a_silent_server_does_not_block_the_exit(t, monkeypatch):
     assert code == 143
     until("the job is removed", lambda: t.server.state("q", job) is None)
     assert [row["saved"]["isConfirmed"] for row in copies(t.address)] == [False]
+
+
+@on("bunqueue")
+def test_a_bring_back_that_fails_after_one_job_is_partly_done(t):
+    def reject_second_add(command, forward):
+        if command["cmd"] == "PUSH" and relay.requests["PUSH"] > 1:
+            return {"ok": False, "error": "Disk full"}
+        return forward(command)
+
+    add_jobs(t, 2)
+    change = run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes")).stderr.split()[-1]
+    with Relay(t.server.port, reject_second_add) as relay:
+        Prompt("replay", t.server.address(port=relay.port), "--queue", "q", "--change", change).confirm()
+    assert (payloads(t), last_entry()["outcome"]) == ([0], "partial")

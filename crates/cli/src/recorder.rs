@@ -148,18 +148,14 @@ impl Recorder {
             Completion::Refused(message) => Some(Error::new(ErrorKind::Other, message)),
             Completion::Error(error) => Some(error),
         };
-        self.recording.finish(ending(Tally { error: tally.error.clone().or(error), ..tally }));
+        // An add describes the whole change only if no step has failed.
+        let add = tally.add.filter(|_| tally.error.is_none());
+        self.recording.finish(ending(Tally { add, error: tally.error.clone().or(error), ..tally }));
     }
 }
 
 fn ending(tally: Tally) -> Ending {
-    let is_stopped = tally.error.as_ref().is_some_and(|error| {
-        matches!(
-            error.kind,
-            ErrorKind::Interrupted | ErrorKind::Unreachable | ErrorKind::Unconfirmed | ErrorKind::ServerChanged
-        )
-    });
-    if let Some(add) = tally.add.as_ref().filter(|_| tally.applied == 1 && !is_stopped) {
+    if let Some(add) = tally.add.as_ref().filter(|_| tally.applied == 1) {
         return Ending { changed: Some(1), ..Ending::of_add(add) };
     }
     let ending = Ending::of_items(tally.applied, tally.error.is_some() || tally.skipped > 0, tally.is_unconfirmed());
