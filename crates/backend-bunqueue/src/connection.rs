@@ -17,6 +17,7 @@ use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
 use hyper_util::rt::TokioIo;
 use onceover_backend::budget::record_received;
 use onceover_backend::budget::{BROKER_TIMEOUT, Backoff};
+use onceover_backend::response_time::record_response;
 use onceover_backend::{BoxFuture, Error, ErrorKind, format_bytes};
 use onceover_wire::frame::{FRAME_PAYLOAD_BYTES_MAX, FrameDecoder, NextFrame, write_frame};
 use onceover_wire::json::{parse_response, to_json, to_json_value, write_json};
@@ -345,7 +346,11 @@ impl Connection {
                 (Transport::Http(_), Address::Clients { .. }) => Err(io::ErrorKind::NotConnected.into()),
             }
         };
-        with_timeout(exchange).await
+        let (transport, response) = with_timeout(exchange).await?;
+        if !is_rate_limited(&response.tree) {
+            record_response();
+        }
+        Ok((transport, response))
     }
 }
 

@@ -5,6 +5,7 @@ use crate::response::{Response, is_rate_limited};
 use crate::transport::Stream;
 use bytes::{BufMut, Bytes, BytesMut};
 use onceover_backend::budget::Backoff;
+use onceover_backend::response_time::record_response;
 use onceover_wire::frame::{FrameDecoder, write_frame};
 use onceover_wire::json::write_json;
 use serde_json::json;
@@ -46,6 +47,7 @@ pub async fn run(
         let received = read_responses(stream, frames, &pending, max_bytes).await?;
         for (position, (index, response)) in received.into_iter().enumerate() {
             if !is_rate_limited(&response.tree) {
+                record_response();
                 responses[index] = Some((position, response));
                 accepted += 1;
             }

@@ -10,6 +10,7 @@ use crate::key_table::KeyTable;
 use crate::log::Log;
 use crate::omissions::Source;
 use onceover_backend::budget::time_limit;
+use onceover_backend::response_time::ResponseTimer;
 use onceover_backend::{
     Add, Decision, Doubt, Duplicates, Error, ErrorKind, Instant, Key, KeyKind, Omission, Page, Queue, QueueName, System,
 };
@@ -123,8 +124,8 @@ pub struct Cache {
     /// Incremented on every change.
     pub revision: u64,
     clock: Option<(i64, Instant)>,
-    /// When the poll in progress started.
-    pub polling_since: Option<Instant>,
+    /// Set while a poll is in progress.
+    pub poll_timer: Option<ResponseTimer>,
     pub refreshes: crate::refresh_budget::RefreshBudget,
     pub first_read: FirstRead,
     pub other_libraries: onceover_backend::other_libraries::Libraries,
@@ -193,16 +194,16 @@ impl Cache {
 
     /// Returns the current outage, which is either a failed request or one that has been pending too long.
     pub fn outage(&self) -> Option<Outage> {
-        let unresponsive =
-            self.polling_since.filter(|started| started.elapsed() >= time_limit(UNRESPONSIVE_AFTER)).map(|started| {
-                let seconds = started.elapsed().as_secs();
-                let since = self.now().saturating_sub_unsigned(seconds.saturating_mul(1_000));
-                let elapsed = duration(Millis(0_i64.saturating_add_unsigned(seconds.saturating_mul(1_000))));
-                Outage {
-                    since,
-                    error: Error::new(ErrorKind::Unreachable, format!("The server has not responded for {elapsed}.")),
-                }
-            });
+        let waited = self.poll_timer.as_ref().map(ResponseTimer::elapsed);
+        let unresponsive = waited.filter(|waited| *waited >= time_limit(UNRESPONSIVE_AFTER)).map(|waited| {
+            let seconds = waited.as_secs();
+            let since = self.now().saturating_sub_unsigned(seconds.saturating_mul(1_000));
+            let elapsed = duration(Millis(0_i64.saturating_add_unsigned(seconds.saturating_mul(1_000))));
+            Outage {
+                since,
+                error: Error::new(ErrorKind::Unreachable, format!("The server has not responded for {elapsed}.")),
+            }
+        });
         self.outage.clone().or(unresponsive)
     }
 

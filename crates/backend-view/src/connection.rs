@@ -11,6 +11,7 @@ use onceover_actions::ui;
 use onceover_actions::ui::add_form::add_options;
 use onceover_actions::ui::details;
 use onceover_activity::{Ending, Outcome};
+use onceover_backend::response_time::ResponseTimer;
 use onceover_backend::{
     Backend, BoxFuture, Capability, ErrorKind, Guarded, Instant, Key, KeyKind, Verdict, WriteAccess,
 };
@@ -457,13 +458,14 @@ struct PollGuard<'a> {
 impl<'a> PollGuard<'a> {
     fn take(connection: &'a Connection) -> Option<PollGuard<'a>> {
         let poller = connection.poller.lock().take()?;
-        connection.cache().polling_since = Some(Instant::now());
         Some(PollGuard { connection, poller: Some(poller) })
     }
 
     async fn read(mut self) -> u32 {
         let mut poller = self.poller.take().unwrap_or_default();
-        let again_ms = poller.poll(self.connection).await;
+        let timer = ResponseTimer::start();
+        self.connection.cache().poll_timer = Some(timer.clone());
+        let again_ms = timer.watch(poller.poll(self.connection)).await;
         self.poller = Some(poller);
         again_ms
     }
@@ -471,7 +473,7 @@ impl<'a> PollGuard<'a> {
 
 impl Drop for PollGuard<'_> {
     fn drop(&mut self) {
-        self.connection.cache().polling_since = None;
+        self.connection.cache().poll_timer = None;
         *self.connection.poller.lock() = Some(self.poller.take().unwrap_or_default());
     }
 }

@@ -181,3 +181,16 @@ async fn unsupported_features_are_explained() {
     );
     assert_eq!(connection.cache().names.qualified(&queue().name), "orders");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_long_poll_is_an_outage_only_if_one_response_is_late() {
+    let second = onceover_backend::budget::time_limit(Duration::from_secs(1));
+    for (latency, is_outage) in [(2 * second, false), (5 * second, true)] {
+        let fake = Fake::default();
+        fake.change(|content| content.latency = latency);
+        let connection = fake.open();
+        let mut poll = std::pin::pin!(connection.poll());
+        assert!(tokio::time::timeout(second * 9 / 2, &mut poll).await.is_err());
+        assert_eq!(view(&connection).trouble.is_some(), is_outage);
+    }
+}

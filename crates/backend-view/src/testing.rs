@@ -1,6 +1,7 @@
 //! A fake backend for tests. It serves what a test puts into it, and counts requests.
 
 use crate::connection::Connection;
+use onceover_backend::response_time::record_response;
 use onceover_backend::{
     Add, AddsMode, Backend, Capabilities, Capability, Decision, Error, ErrorKind, IdentityCheck, Job, JobChange,
     JobDetail, JobState, JobsQuery, Key, Omission, Outcome, Owner, Page, Pages, Queue, QueueName, Schedule, System,
@@ -8,6 +9,7 @@ use onceover_backend::{
 };
 use parking_lot::Mutex;
 use std::sync::Arc;
+use std::time::Duration;
 
 /// The fake server's time.
 pub const NOW: i64 = 1_700_000_000_000;
@@ -37,6 +39,8 @@ pub struct Content {
     pub queues: Vec<Queue>,
     pub is_unreachable: bool,
     pub requests: usize,
+    /// The time that each page of a list takes.
+    pub latency: Duration,
 }
 
 /// Clones share their content.
@@ -59,6 +63,7 @@ impl Fake {
     fn respond<T>(&self, read: impl FnOnce(&mut Content) -> T) -> Result<T, Error> {
         let mut content = self.0.lock();
         content.requests += 1;
+        record_response();
         if content.is_unreachable {
             Err(Error::new(ErrorKind::Unreachable, "Connection refused."))
         } else {
@@ -81,6 +86,10 @@ struct Rows<T> {
 #[async_trait]
 impl<T: Send + 'static> Pages<T> for Rows<T> {
     async fn next(&mut self) -> Result<Option<Page<T>>, Error> {
+        let latency = self.fake.0.lock().latency;
+        if !latency.is_zero() {
+            onceover_backend::sleep(latency).await;
+        }
         let (rows, at_end) = (self.rows, self.is_finite && self.has_sent);
         let page = self.fake.respond(|content| {
             let rows = if at_end { return None } else { rows(content) };

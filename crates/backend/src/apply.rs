@@ -1,5 +1,6 @@
 //! Applies plans.
 
+use crate::batch_checks::once_per_batch;
 use crate::budget::BATCH_SIZE;
 use crate::interrupt;
 use crate::tally::Counted;
@@ -102,7 +103,7 @@ impl Guarded {
     pub(crate) async fn open<C>(&self, plan: Plan<C>, capability: Capability) -> Result<C> {
         self.check_write(capability)?;
         // A connection that was lost during the confirmation shows only when it is used.
-        self.prepare_step(self.now()).await?;
+        self.prepare_step(once_per_batch(format!("connection {:?}", plan.server), self.now())).await?;
         let (backend, reconnects) = self.plan_server();
         self.counted_error(match plan.server {
             (planned, _) if planned != backend => Err(Error::server_changed()),

@@ -4,6 +4,7 @@ use super::{Copies, storage, text};
 use crate::ActionError;
 use crate::adds::{self, AddReport, Warnings};
 use onceover_activity::saved::SavedJob;
+use onceover_backend::batch_checks::in_batch;
 use onceover_backend::budget::BATCH_SIZE;
 use onceover_backend::saved::CopyStore;
 use onceover_backend::status::StatusReport;
@@ -135,28 +136,39 @@ impl BringBack {
             let superseded = copies.archive.superseded(&copies.selection).map_err(storage)?;
             let mut plan = BringBack { superseded, ..BringBack::default() };
             let mut queues: HashMap<QueueName, QueueFacts> = HashMap::new();
-            for (index, number) in
-                copies.archive.replay_order(&copies.selection).map_err(storage)?.into_iter().enumerate()
-            {
-                let Some(saved) = copies.get(number)? else { continue };
-                let queue = &saved.copy.job.queue;
-                let backend = copies.backend(queue)?;
-                let mut facts = match queues.remove(queue) {
-                    Some(facts) => facts,
-                    None => QueueFacts::read(backend, queue).await?,
-                };
-                // Most jobs need no request, so this one also lets other tasks run.
-                if index % BATCH_SIZE == BATCH_SIZE - 1 {
-                    facts.now = backend.now().await?;
-                }
-                match plan.plan_job(backend, &saved, &mut facts, repeats).await {
-                    Err(error) if is_rejection(&error) => plan.skipped.add("rejected", &saved, error.message),
-                    planned => planned?,
-                }
-                queues.insert(queue.clone(), facts);
+            for numbers in copies.archive.replay_order(&copies.selection).map_err(storage)?.chunks(BATCH_SIZE) {
+                in_batch(plan.plan_batch(copies, numbers, &mut queues, repeats)).await?;
             }
             Ok(plan)
         })
+    }
+
+    async fn plan_batch(
+        &mut self,
+        copies: &Copies,
+        numbers: &[i64],
+        queues: &mut HashMap<QueueName, QueueFacts>,
+        repeats: bool,
+    ) -> Result<()> {
+        for (index, number) in numbers.iter().enumerate() {
+            let Some(saved) = copies.get(*number)? else { continue };
+            let queue = &saved.copy.job.queue;
+            let backend = copies.backend(queue)?;
+            let mut facts = match queues.remove(queue) {
+                Some(facts) => facts,
+                None => QueueFacts::read(backend, queue).await?,
+            };
+            // Most jobs need no request, so this one also lets other tasks run.
+            if index == BATCH_SIZE - 1 {
+                facts.now = backend.now().await?;
+            }
+            match self.plan_job(backend, &saved, &mut facts, repeats).await {
+                Err(error) if is_rejection(&error) => self.skipped.add("rejected", &saved, error.message),
+                planned => planned?,
+            }
+            queues.insert(queue.clone(), facts);
+        }
+        Ok(())
     }
 
     async fn plan_job(
@@ -305,22 +317,8 @@ impl BringBack {
     ) -> BoxFuture<'a, Progress> {
         Box::pin(async move {
             let mut progress = Progress { left_out: self.left_out(), ..Progress::default() };
-            for step in &self.steps {
-                match send(copies, step).await {
-                    Ok((job, report)) => {
-                        progress.record(&report);
-                        copies.archive.record_progress(1);
-                        on_added(&job, &report);
-                    }
-                    Err(ActionError::Refused(reason)) => {
-                        progress.skipped += 1;
-                        progress.reason.get_or_insert(reason);
-                    }
-                    Err(ActionError::Unknown(message)) => {
-                        progress.error = Some(Error::new(ErrorKind::Unconfirmed, message))
-                    }
-                    Err(ActionError::Backend(error)) => progress.error = Some(error),
-                }
+            for steps in self.steps.chunks(BATCH_SIZE) {
+                progress.error = in_batch(send_batch(copies, steps, &mut progress, on_added)).await.err();
                 if progress.error.is_some() {
                     break;
                 }
@@ -330,11 +328,38 @@ impl BringBack {
     }
 }
 
+/// Sends one add at a time, so that a crash leaves at most one job whose add may have arrived.
+async fn send_batch(
+    copies: &Copies,
+    steps: &[Step],
+    progress: &mut Progress,
+    on_added: &(dyn Fn(&Job, &AddReport) + Sync),
+) -> Result<()> {
+    for step in steps {
+        match send(copies, step).await {
+            Ok((job, report)) => {
+                progress.record(&report);
+                copies.archive.record_progress(1);
+                on_added(&job, &report);
+            }
+            Err(ActionError::Refused(reason)) => {
+                progress.skipped += 1;
+                progress.reason.get_or_insert(reason);
+            }
+            Err(ActionError::Unknown(message)) => return Err(Error::new(ErrorKind::Unconfirmed, message)),
+            Err(ActionError::Backend(error)) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
 async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionError> {
     let refused = |reason: &str| ActionError::Refused(reason.to_owned());
     let saved = copies.get(step.number)?.ok_or_else(|| refused("A copy was erased after the preview."))?;
     let backend = copies.backend(&saved.copy.job.queue)?;
-    let now = if saved.copy.job.runs_at.is_some() { backend.prepare_step(backend.now()).await? } else { 0 };
+    // A request for Redis has the due time itself.
+    let needs_delay = saved.copy.job.runs_at.is_some() && !backend.system().is_on_redis();
+    let now = if needs_delay { backend.prepare_step(backend.now()).await? } else { 0 };
     let request = linked(backend.request_of_copy(&saved.copy, now)?, step.seq);
     let plan = backend.prepare_step(backend.plan_request(&request, &AddEdits::default())).await?;
     if !creates_work(&plan) || plan.prediction.loss_versions().iter().any(|loss| !step.losses.contains(loss)) {

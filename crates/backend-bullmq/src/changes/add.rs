@@ -5,14 +5,15 @@ use crate::changes::script::{self, source};
 use crate::jobs::links::CHILD_KEYS;
 use crate::keys::libraries::{self, Version};
 use crate::layout::bull_detect;
-use crate::layout::flavor::{self, Detection};
+use crate::layout::flavor;
 use crate::queues::queue_list;
-use crate::transport::budget::Headroom;
+use crate::transport::budget::{BUDGET_MIN, Headroom};
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::{DEFAULT_PREFIX, Flavor, Keyspace};
 use crate::transport::mistyped;
 use crate::transport::servers::Servers;
 use crate::transport::value::{list, text};
+use onceover_backend::batch_checks::once_per_batch;
 use onceover_backend::scripted::{loose_flag, loose_number, requested_id};
 use onceover_backend::trace::Feature;
 use onceover_backend::{
@@ -120,7 +121,12 @@ pub async fn prepare(servers: &Servers, base: &AddRequest, edits: &AddEdits) -> 
         }
     }
     let bytes = job.name.len() + job.data.len() + job.options.len() + job.key.len();
-    let headroom = conn.current_headroom().await?;
+    // A small job passes with any reading, and a Redis that has become full refuses the script.
+    let headroom = if bytes <= BUDGET_MIN {
+        once_per_batch(conn.check_name("memory", &keyspace), conn.current_headroom()).await?
+    } else {
+        conn.current_headroom().await?
+    };
     headroom.check_write("the job", bytes as u64)?;
     if headroom == Headroom::Free(0) && servers.info.eviction_policy.is_none() {
         return Err(script::out_of_memory(&conn));
@@ -155,7 +161,7 @@ async fn locate(servers: &Servers, request: &AddRequest) -> Result<(Connection, 
             // If the queue does not exist, only the options show the library.
             let is_bull =
                 bull_detect::is_bull_options(options) && options.parse::<Json>().unwrap_or_default()["de"].is_null();
-            let detected = flavor::detect(&conn, &[keyspace.base()]).await?.pop().and_then(Detection::flavor);
+            let detected = flavor::detect_one(&conn, &keyspace).await?;
             detected.unwrap_or(if is_bull { Flavor::Bull } else { Flavor::BullMq })
         }
     };
@@ -188,21 +194,25 @@ async fn check_queue(
     job: &StoredJob<'_>,
     has_priority: bool,
 ) -> Result<Version, Error> {
-    let version = Version::read(conn, keyspace).await?;
+    let version = read_version(conn, keyspace).await?;
     // A saved job has only options that its queue has had before.
     if job.saved_state.is_none()
         && let Some(reason) = version.add_refusal()
     {
         return Err(Error::new(ErrorKind::Forbidden, reason));
     }
-    mistyped::check_writable(conn, keyspace).await?;
+    once_per_batch(conn.check_name("key types", keyspace), mistyped::check_writable(conn, keyspace)).await?;
     if has_priority {
-        libraries::check_priority(conn, keyspace).await?;
+        once_per_batch(conn.check_name("priority", keyspace), libraries::check_priority(conn, keyspace)).await?;
         if job.saved_state.is_none() {
             libraries::check_unrecorded_v3(conn, keyspace, version).await?;
         }
     }
     Ok(version)
+}
+
+async fn read_version(conn: &Connection, keyspace: &Keyspace) -> Result<Version, Error> {
+    once_per_batch(conn.check_name("version", keyspace), Version::read(conn, keyspace)).await
 }
 
 /// Returns the options that the library stores for this add.
@@ -268,7 +278,7 @@ pub async fn send(servers: &Servers, request: &AddRequest) -> Result<Option<AddR
         return bull::add(conn, keyspace, job, request).await.map(Some);
     }
     let options: Json = serde_json::from_str(job.options).unwrap_or_default();
-    let version = Version::read(conn, keyspace).await?;
+    let version = read_version(conn, keyspace).await?;
     let may_delete = request.may_delete.as_ref().map(|versions| versions.join(" "));
     for _ in 0..ATTEMPTS_MAX {
         let owner = if job.key.is_empty() { String::new() } else { read_owner(conn, keyspace, job.key).await? };

@@ -8,6 +8,7 @@ use crate::transport::ranges::run_script;
 use crate::transport::servers::Servers;
 use crate::transport::value::text;
 use crate::transport::{error, mistyped, rejection};
+use onceover_backend::batch_checks::once_per_batch;
 use onceover_backend::{Error, ErrorKind, Intent, JobChange, JobState, QueueName};
 use redis::cmd;
 
@@ -34,8 +35,9 @@ pub async fn check(servers: &Servers, queue: &QueueName, intent: Intent<'_>) -> 
     if is_onceover {
         return Ok(());
     }
-    check_access(&conn, &keyspace, flavor, intent).await?;
-    match rejection::of_writes(&conn, "all changes").await? {
+    let access = conn.check_name(&commands(flavor, intent), &keyspace);
+    once_per_batch(access, check_access(&conn, &keyspace, flavor, intent)).await?;
+    match once_per_batch(conn.check_name("writes", &keyspace), rejection::of_writes(&conn, "all changes")).await? {
         Some(cause) => Err(Error::new(ErrorKind::Forbidden, cause)),
         None => Ok(()),
     }

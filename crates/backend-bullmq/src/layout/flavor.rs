@@ -6,6 +6,7 @@ use crate::transport::connection::Connection;
 use crate::transport::error;
 use crate::transport::keyspace::{Flavor, Keyspace};
 use crate::transport::value::{is_present, list, text};
+use onceover_backend::batch_checks::{forget, once_per_batch};
 use onceover_backend::budget::batches;
 use onceover_backend::{BoxFuture, Error, ErrorKind};
 use redis::{Pipeline, Value};
@@ -46,7 +47,19 @@ pub async fn of(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, Error>
 
 /// Detects a queue's flavor again. Use it before a change. A queue that no longer exists counts as BullMQ's.
 pub async fn current(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, Error> {
-    Ok(detect(conn, &[keyspace.base()]).await?.pop().and_then(Detection::flavor).unwrap_or(Flavor::BullMq))
+    Ok(detect_one(conn, keyspace).await?.unwrap_or(Flavor::BullMq))
+}
+
+/// Detects a queue's flavor, or returns `None` if there is no such queue.
+pub async fn detect_one(conn: &Connection, keyspace: &Keyspace) -> Result<Option<Flavor>, Error> {
+    let name = conn.check_name("flavor", keyspace);
+    let detected = once_per_batch(name.clone(), detect(conn, &[keyspace.base()])).await?.pop();
+    let flavor = detected.and_then(Detection::flavor);
+    // The next add creates the queue.
+    if flavor.is_none() {
+        forget(&name);
+    }
+    Ok(flavor)
 }
 
 /// Returns the bases that are queues.
@@ -63,7 +76,7 @@ pub fn keyspace(conn: &Connection, base: &str) -> Keyspace {
 
 /// Detects the flavor for an add, which can create the queue. Fails if one of the queue's keys exists but its owner is unknown.
 pub async fn for_add(conn: &Connection, keyspace: &Keyspace) -> Result<Flavor, Error> {
-    if let Some(flavor) = detect(conn, &[keyspace.base()]).await?.pop().and_then(Detection::flavor) {
+    if let Some(flavor) = detect_one(conn, keyspace).await? {
         return Ok(flavor);
     }
     if bull_detect::has_workers(conn, keyspace).await? {

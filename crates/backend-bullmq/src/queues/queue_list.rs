@@ -16,8 +16,10 @@ use redis::{Pipeline, cmd};
 /// Looks up a queue by its full name, or under the default prefix, without scanning.
 pub async fn find_exact(servers: &Servers, queue: &str) -> Result<Option<(Connection, Keyspace)>, Error> {
     for base in exact_bases(queue) {
-        let conn = servers.for_queue(&Keyspace::new(&base)).await?;
-        if let Some(keyspace) = flavor::queues(&conn, &[&base]).await?.pop() {
+        let candidate = Keyspace::new(&base);
+        let conn = servers.for_queue(&candidate).await?;
+        if flavor::detect_one(&conn, &candidate).await?.is_some() {
+            let keyspace = flavor::keyspace(&conn, &base);
             return Ok(Some((conn, keyspace)));
         }
     }

@@ -7,7 +7,7 @@ use onceover_backend::{Error, ErrorKind, format_bytes};
 /// Rows read per round trip. Redis serves no other client meanwhile.
 pub const BATCH_SIZE: usize = 50;
 /// Bytes per round trip when Redis is full. This fits into the buffer that every connection already has.
-const BUDGET_MIN: usize = 16 * 1024;
+pub const BUDGET_MIN: usize = 16 * 1024;
 /// Bytes per round trip when `INFO` does not report the free memory.
 const BUDGET_UNKNOWN: usize = 256 * 1024;
 /// One round trip may use the free memory divided by this.

@@ -3,12 +3,14 @@
 use crate::transport::address::Address;
 use crate::transport::budget::Headroom;
 use crate::transport::cache::Cache;
+use crate::transport::keyspace::Keyspace;
 use crate::transport::pin::Pin;
 use crate::transport::socket::Socket;
 use crate::transport::topology::Topology;
 use crate::transport::value::{list, text, wire_size};
 use crate::transport::{error, redirect};
 use onceover_backend::budget::record_received;
+use onceover_backend::response_time::record_response;
 use onceover_backend::{BoxFuture, Error, ErrorKind};
 use parking_lot::{Mutex, MutexGuard};
 use redis::{Cmd, ConnectionLike, Pipeline, RedisResult, Value, cmd};
@@ -146,6 +148,11 @@ impl Connection {
         Arc::ptr_eq(&self.socket, &other.socket)
     }
 
+    /// Names a check of a queue on this server, for [`once_per_batch`](onceover_backend::batch_checks::once_per_batch).
+    pub fn check_name(&self, check: &str, keyspace: &Keyspace) -> String {
+        format!("{check} {} {} {}", self.address, self.address.database(), keyspace.base())
+    }
+
     pub fn is_in_cluster(&self) -> bool {
         self.topology.upgrade().is_some_and(|topology| topology.is_cluster())
     }
@@ -222,6 +229,7 @@ impl Connection {
             let mut commands = commands.clone();
             commands.ignore_errors();
             let responses: Vec<Value> = self.with_socket(retry, move |socket| commands.query(socket)).await?;
+            record_response();
             record_received(responses.iter().map(wire_size).sum());
             Ok(responses)
         })
@@ -297,7 +305,7 @@ fn exchange<T>(
     // An idle connection may have been closed, which only shows on use. Writes cannot be retried, so check before
     // sending one.
     if let Some(mut raw) = socket.take()
-        && (retry == Retry::Yes || raw.check_connection())
+        && (retry == Retry::Yes || raw.has_just_responded() || raw.check_connection())
     {
         match work(&mut raw) {
             Ok(result) => {

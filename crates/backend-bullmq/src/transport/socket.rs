@@ -4,7 +4,7 @@
 use crate::transport::address::{Address, Endpoint};
 use crate::transport::error;
 use onceover_backend::Error;
-use onceover_backend::budget::REDIS_TIMEOUT;
+use onceover_backend::budget::{REDIS_TIMEOUT, time_limit};
 use onceover_tls::TlsClient;
 use onceover_tls::rustls::{ClientConnection, StreamOwned};
 use redis::{ConnectionLike, Parser, RedisResult, Value, cmd};
@@ -16,12 +16,15 @@ use std::time::{Duration, Instant};
 
 /// Each byte extends a round trip's deadline by this much, so a large value may take longer as long as it arrives at 16 KB/s.
 const TIME_PER_BYTE: Duration = Duration::from_nanos(62_500);
+/// A connection counts as idle this long after its last response.
+const IDLE_AFTER: Duration = Duration::from_millis(10);
 
 /// An authenticated connection.
 pub struct Socket {
     stream: Stream,
     parser: Parser,
     database: i64,
+    responded_at: Instant,
 }
 
 enum Stream {
@@ -50,7 +53,8 @@ impl Socket {
             Some(tls) => Stream::Tls(Box::new(handshake(timed, tls, address)?)),
             None => Stream::Plain(timed),
         };
-        let mut socket = Socket { stream, parser: Parser::new(), database: address.database() };
+        let mut socket =
+            Socket { stream, parser: Parser::new(), database: address.database(), responded_at: Instant::now() };
         socket.log_in(address)?;
         Ok(socket)
     }
@@ -59,6 +63,11 @@ impl Socket {
     pub fn recv_response(&mut self) -> RedisResult<Value> {
         self.stream.timed().restart();
         self.read_value()
+    }
+
+    /// Returns whether the last response is so recent that a `PING` would prove nothing more.
+    pub fn has_just_responded(&self) -> bool {
+        self.responded_at.elapsed() < time_limit(IDLE_AFTER)
     }
 
     fn log_in(&mut self, address: &Address) -> Result<(), Error> {
@@ -104,10 +113,12 @@ impl Socket {
     }
 
     fn read_value(&mut self) -> RedisResult<Value> {
-        match &mut self.stream {
-            Stream::Plain(stream) => self.parser.parse_value(stream),
-            Stream::Tls(stream) => self.parser.parse_value(stream),
-        }
+        let value = match &mut self.stream {
+            Stream::Plain(stream) => self.parser.parse_value(stream)?,
+            Stream::Tls(stream) => self.parser.parse_value(stream)?,
+        };
+        self.responded_at = Instant::now();
+        Ok(value)
     }
 }
 

@@ -5,6 +5,7 @@ use crate::changes::add::StoredJob;
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::Keyspace;
 use crate::transport::value::{list, number, text};
+use onceover_backend::batch_checks::once_per_batch;
 use onceover_backend::scripted::{loose_flag, loose_number, requested_id};
 use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind};
 use redis::cmd;
@@ -17,11 +18,17 @@ pub const DEFAULT_NAME: &str = "__default__";
 pub async fn check_add(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>) -> Result<(), Error> {
     let options: Json = with_timestamp(job.options, 0).ok_or_else(foreign_options)?.parse().unwrap_or_default();
     if options["jobId"].is_null() {
-        let last = number(&conn.query_one(cmd("GET").arg(keyspace.key("id"))).await?).unwrap_or(0);
-        let next = last.saturating_add(1).to_string();
-        if number(&conn.query_one(cmd("EXISTS").arg(keyspace.key(&next))).await?) == Some(1) {
-            return Err(collision(&next));
-        }
+        once_per_batch(conn.check_name("next ID", keyspace), check_next_id(conn, keyspace)).await?;
+    }
+    Ok(())
+}
+
+/// Fails if a job has the next generated ID. The script checks that again for each add.
+async fn check_next_id(conn: &Connection, keyspace: &Keyspace) -> Result<(), Error> {
+    let last = number(&conn.query_one(cmd("GET").arg(keyspace.key("id"))).await?).unwrap_or(0);
+    let next = last.saturating_add(1).to_string();
+    if number(&conn.query_one(cmd("EXISTS").arg(keyspace.key(&next))).await?) == Some(1) {
+        return Err(collision(&next));
     }
     Ok(())
 }
