@@ -14,6 +14,7 @@ def test_the_wrong_queue_is_cleaned_and_brought_back(stage, redis, bullmq):
     stage.click("queues.clean")
     stage.click("queues.clean.state.waiting")
     expect(stage.at("saved.note")).to_contain_text("A copy of 3 jobs will be kept")
+    expect(stage.at("queues.clean.state.prioritized")).to_have_count(0)
     stage.click("queues.clean.dialog.confirm")
     stage.at("queues.clean.dialog").wait_for(state="detached")
     stage.click("nav.jobs")
@@ -25,7 +26,8 @@ def test_the_wrong_queue_is_cleaned_and_brought_back(stage, redis, bullmq):
     expect(stage.at("jobs.row").filter(has_text="Brought back")).to_have_count(3)
     expect(stage.at("jobs.bringBackLast")).to_have_count(0)
     assert redis("LLEN", "bull:mail:wait") == 3
-    stage.click("jobs.row", id="mail/1")
+    stage.page.goto(stage.page.url.replace("state=removed", "open=mail%2F1"))
+    stage.click("jobs.savedCopy")
     expect(stage.at("jobs.data")).to_contain_text("user0")
     stage.click("jobs.actions")
     stage.click("jobs.replayLocally")

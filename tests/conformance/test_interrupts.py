@@ -1,4 +1,4 @@
-"""A signal, an exit or a closed tab stops a change only after the response to its current step."""
+"""The Stop button, a signal, an exit or a closed tab stops a change only after the response to its current step."""
 import contextlib
 import http.client
 import json
@@ -90,13 +90,14 @@ def test_a_signaled_command_reports_its_removals(t, how):
 
 
 @on("bullmq", "bunqueue")
-@pytest.mark.parametrize("how", ["closed tab", "exit"])
+@pytest.mark.parametrize("how", ["closed tab", "exit", "stop"])
 def test_the_ui_records_its_removals(t, how):
     jobs = add_jobs(t, 3)
     t.connect(allow_changes=True)
     tab = http.client.HTTPConnection(t.host.url.removeprefix("http://"), timeout=PATIENCE_S)
     removal = {"action": "remove", "jobs": {"by": "ids", "ids": [t.id(job) for job in jobs]}}
-    request = json.dumps({"type": "bulkJobs", "at": t.at, **removal, "plan": t.rpc("jobsPreview", **removal)["plan"]})
+    plan = t.rpc("jobsPreview", **removal)["plan"]
+    request = json.dumps({"type": "bulkJobs", "at": t.at, **removal, "plan": plan})
     headers = {"Content-Type": "application/json", "Authorization": f"Bearer {t.host.token}"}
     with contextlib.closing(tab):
         with in_flight(t, REMOVAL, lambda: tab.request("POST", "/rpc", request, headers)):
@@ -104,9 +105,14 @@ def test_the_ui_records_its_removals(t, how):
                 t.host.was_stopped = True
                 t.host.process.terminate()
                 until("the broker is stopping", lambda: "stopping" in t.host.tail())
+            elif how == "stop":
+                t.host.rpc({"type": "stopChange", "of": plan})
             else:
                 tab.sock.shutdown(socket.SHUT_WR)
                 assert tab.sock.recv(1) == b""
+        if how == "stop":
+            contains(tab.getresponse().read().decode(), "1 job", "interrupted", last_entry()["change"])
+            assert len(payloads(t)) == 2
         until("the outcome is recorded", lambda: last_entry()["outcome"] != "unconfirmed")
     assert_recorded(t, jobs)
 

@@ -19,7 +19,7 @@ static IS_EXITING: AtomicBool = AtomicBool::new(false);
 static RUNNING_CHANGES: AtomicUsize = AtomicUsize::new(0);
 
 tokio::task_local! {
-    static IS_ABANDONED: Arc<AtomicBool>;
+    static STOP: StopFlag;
     static SHIELD: ();
 }
 
@@ -53,33 +53,43 @@ pub async fn wait_for_changes() {
     }
 }
 
-/// Runs a change in its own task. Dropping the returned future, as the HTTP server does for a closed tab, only interrupts the change.
-pub async fn detached<T: Send + 'static>(change: impl Future<Output = T> + Send + 'static) -> Result<T> {
-    let caller = Caller::default();
+/// Interrupts one change. Clones share the flag.
+#[derive(Clone, Default)]
+pub struct StopFlag(Arc<AtomicBool>);
+
+impl StopFlag {
+    pub fn set(&self) {
+        self.0.store(true, Ordering::SeqCst);
+    }
+}
+
+/// Runs a change in its own task. Dropping the returned future, as the HTTP server does for a closed tab, only sets `stop`.
+pub async fn detached<T: Send + 'static>(
+    stop: StopFlag,
+    change: impl Future<Output = T> + Send + 'static,
+) -> Result<T> {
+    let _caller = StopOnDrop(stop.clone());
     let running = RunningChange::start();
-    let task = tokio::spawn(IS_ABANDONED.scope(Arc::clone(&caller.is_gone), async move {
+    let task = tokio::spawn(STOP.scope(stop, async move {
         let _running = running;
         change.await
     }));
     task.await.map_err(|error| Error::new(ErrorKind::Unconfirmed, format!("The change did not finish: {error}.")))
 }
 
-#[derive(Default)]
-struct Caller {
-    is_gone: Arc<AtomicBool>,
-}
+struct StopOnDrop(StopFlag);
 
-impl Drop for Caller {
+impl Drop for StopOnDrop {
     fn drop(&mut self) {
-        self.is_gone.store(true, Ordering::SeqCst);
+        self.0.set();
     }
 }
 
 /// Fails with [`ErrorKind::Interrupted`] if the current change must not start another step.
 pub fn check() -> Result<()> {
-    let is_abandoned = IS_ABANDONED.try_with(|flag| flag.load(Ordering::SeqCst)).unwrap_or(false);
+    let is_stopped = STOP.try_with(|stop| stop.0.load(Ordering::SeqCst)).unwrap_or(false);
     let is_shielded = SHIELD.try_with(|()| ()).is_ok();
-    if (is_abandoned || IS_EXITING.load(Ordering::SeqCst)) && !is_shielded {
+    if (is_stopped || IS_EXITING.load(Ordering::SeqCst)) && !is_shielded {
         return Err(Error::new(ErrorKind::Interrupted, "The change was interrupted."));
     }
     Ok(())

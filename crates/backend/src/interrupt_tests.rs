@@ -9,7 +9,7 @@ const SECOND: Duration = Duration::from_secs(1);
 async fn an_abandoned_change_finishes_its_step_and_starts_no_other() {
     let checks = Arc::new(Mutex::new(Vec::new()));
     let seen = Arc::clone(&checks);
-    let change = detached(async move {
+    let change = detached(StopFlag::default(), async move {
         let before = check();
         sleep(2 * SECOND).await;
         let in_shield = shielded(async { check() }).await;
@@ -18,5 +18,5 @@ async fn an_abandoned_change_finishes_its_step_and_starts_no_other() {
     assert!(timeout(SECOND, change).await.is_err());
     wait_for_changes().await;
     assert_eq!(*checks.lock(), [true, true, false]);
-    assert_eq!(detached(async { check() }).await, Ok(Ok(())));
+    assert_eq!(detached(StopFlag::default(), async { check() }).await, Ok(Ok(())));
 }

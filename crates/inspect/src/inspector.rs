@@ -187,16 +187,17 @@ impl Inspector {
         let envelope = Envelope::parse(request).map_err(|cause| error(ApiErrorCode::BadRequest, cause))?;
         let Envelope { at, plan, request, .. } = &envelope;
         let is_poll = matches!(request, Request::Connection(_) | Request::QueueQuery(QueueQuery::Overview));
-        let archive = self.open_archive(at.as_deref(), plan.as_deref(), !is_poll);
+        let archive = self.open_archive(at.as_deref(), !is_poll);
         let reply = match self.start_recording(at.as_deref(), request, &archive) {
             Some(recording) => {
+                let stop = self.saved.running.register(plan.as_deref(), &archive);
                 let inspector = self.clone();
                 let change = async move {
                     let reply = inspector.handle_envelope(envelope, archive).await;
                     recording.finish(activity::ending(&reply));
                     reply
                 };
-                interrupt::detached(change).await?
+                interrupt::detached(stop, change).await?
             }
             None => self.handle_envelope(envelope, archive).await,
         };

@@ -21,6 +21,7 @@ mod local_queries;
 mod local_recovery;
 mod query;
 pub mod rest;
+mod running_changes;
 mod saved_jobs;
 mod saved_list;
 mod server;

@@ -4,6 +4,7 @@ use crate::Inspector;
 use crate::compose::add_saver::AddSaver;
 use crate::inspector::error;
 use crate::query::core_access::read_core;
+use crate::running_changes::RunningChanges;
 use onceover_actions::saved::{self, BringBack, Copies, Erasure, LocalReplay, storage};
 use onceover_actions::ui::{self, Applied, RowSource};
 use onceover_activity::Ending;
@@ -22,10 +23,9 @@ use onceover_views::api::view::{
 use onceover_views::query::plan_store::{PlanStore, Subject};
 use onceover_views::rows::flow::node;
 use onceover_views::text::plan::joined;
-use onceover_views::text::words::{code, count, plural};
-use parking_lot::Mutex;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{Arc, Weak};
+use onceover_views::text::words::{code, plural};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 /// Starts the ID of a copy, and the cursor of their list.
 pub(crate) const PREFIX: &str = "saved:";
@@ -40,7 +40,7 @@ pub(crate) struct SavedState {
     plans: PlanStore<(BringBack, Vec<String>)>,
     local_plans: PlanStore<(QueueSystem, Plan<AddJob>)>,
     erasures: PlanStore<Selection>,
-    running: Arc<Mutex<HashMap<String, Weak<Archive>>>>,
+    pub running: RunningChanges,
     replacing: Arc<tokio::sync::Mutex<()>>,
 }
 
@@ -55,15 +55,9 @@ pub(crate) struct SavedSource<'a> {
 
 impl Inspector {
     /// Prepares the copies of one request.
-    pub(crate) fn open_archive(&self, at: Option<&str>, plan: Option<&str>, may_save: bool) -> Arc<Archive> {
+    pub(crate) fn open_archive(&self, at: Option<&str>, may_save: bool) -> Arc<Archive> {
         let is_off = may_save && at.is_some_and(|address| !self.connections().saves_jobs(address));
-        let archive = Archive::new(&self.saved.store.clone().turned_off(is_off));
-        if let Some(plan) = plan {
-            let mut running = self.saved.running.lock();
-            running.retain(|_, archive| archive.strong_count() > 0);
-            running.insert(plan.to_owned(), Arc::downgrade(&archive));
-        }
-        archive
+        Archive::new(&self.saved.store.clone().turned_off(is_off))
     }
 
     pub(crate) async fn add_saver(&self) -> Result<AddSaver, ApiError> {
@@ -146,14 +140,11 @@ impl<'a> SavedSource<'a> {
                 SavedRequest::ErasePreview { queue, change } => {
                     return self.preview_erasure(queue.as_deref(), change).map(Reply::ChangePreview);
                 }
-                SavedRequest::ChangeProgress { of } => {
-                    let archive = self.inspector.saved.running.lock().get(&of).and_then(Weak::upgrade);
-                    let applied = archive.map_or(0, |archive| archive.receipt().applied);
-                    return Ok(whole(if applied == 0 {
-                        String::new()
-                    } else {
-                        format!("{} done so far.", count(applied))
-                    }));
+                SavedRequest::ChangeProgress { of } => return Ok(whole(self.inspector.saved.running.progress(&of))),
+                // Only the window that started a change knows its plan, and it can have become read-only since.
+                SavedRequest::StopChange { of } => {
+                    self.inspector.saved.running.stop(&of);
+                    return Ok(whole(self.inspector.saved.running.progress(&of)));
                 }
                 _ if self.inspector.settings.read_only() => {
                     return Err(error(ApiErrorCode::ReadOnly, "Changes are not allowed in read-only mode."));
@@ -222,7 +213,7 @@ impl<'a> SavedSource<'a> {
             text: plan.summary(),
             deleted: plan.sample.iter().map(|job| node(job, self.job_id(job), job.queue.id().into_owned())).collect(),
             deleted_total: plan.total(),
-            warning: joined(plan.warnings()),
+            warning: Some(plan.warnings().join("\n")).filter(|text| !text.is_empty()),
             plan: Some(self.inspector.saved.plans.insert(
                 Subject::job(Action::Replay, id),
                 plan.total() as usize,

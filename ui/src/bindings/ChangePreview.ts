@@ -14,7 +14,7 @@ text: string,
  */
 deleted: Array<FlowJob>, deletedTotal: number, 
 /**
- * The work that it deletes or repeats.
+ * The work that it deletes or repeats. Each line is a paragraph.
  */
 warning: string | null, 
 /**

@@ -3,4 +3,4 @@
 /**
  * A request that concerns both a server and this computer. A copy's `id` is `saved:NUMBER`.
  */
-export type SavedRequest = { "type": "savedCopy", id: string, } | { "type": "savedCopyData", id: string, } | { "type": "bringBackPreview", id: string, } | { "type": "bringBack", id: string, } | { "type": "replayLocallyPreview", id: string, } | { "type": "replayLocally", id: string, } | { "type": "erasePreview", queue: string | null, change: string | null, } | { "type": "eraseSavedJobs", queue: string | null, change: string | null, } | { "type": "changeProgress", of: string, };
+export type SavedRequest = { "type": "savedCopy", id: string, } | { "type": "savedCopyData", id: string, } | { "type": "bringBackPreview", id: string, } | { "type": "bringBack", id: string, } | { "type": "replayLocallyPreview", id: string, } | { "type": "replayLocally", id: string, } | { "type": "erasePreview", queue: string | null, change: string | null, } | { "type": "eraseSavedJobs", queue: string | null, change: string | null, } | { "type": "changeProgress", of: string, } | { "type": "stopChange", of: string, };

@@ -5,9 +5,10 @@
   import Modal from '../controls/Modal.svelte';
   import { runConfirmed, type Perform } from '../lib/actions';
   import { beginAt } from '../lib/beginAt';
-  import { ask, live } from '../lib/live.svelte';
+  import { live } from '../lib/live.svelte';
   import { isLookingOnly } from '../lib/places.svelte';
   import { currentTarget } from '../lib/route.svelte';
+  import { RunningChange } from '../lib/runningChange.svelte';
   import AllowNote from './AllowNote.svelte';
   import ConnectionLabel from './ConnectionLabel.svelte';
   import OnTarget from './OnTarget.svelte';
@@ -69,9 +70,8 @@
   /** Whether the response is so late that the user may try to cancel the request. */
   let isLate = $state(false);
   let hasFailed = $state(false);
-  let progress = $state('');
-  /** The plan that is being applied. */
-  let plan: string | undefined;
+  /** The change that this dialog follows. */
+  let running = $state.raw<RunningChange>();
   /** Counts how often the dialog has opened or closed, so that a late result leaves the next dialog alone. */
   let toggles = 0;
   const isOpen = $derived(open);
@@ -90,24 +90,14 @@
     return () => (toggles += 1);
   });
 
-  $effect(() => {
-    if (!isLate) return;
-    progress = '';
-    const timer = setInterval(() => {
-      // The change itself reports any error.
-      if (plan)
-        ask({ type: 'changeProgress', of: plan }).then(
-          ({ text }) => (progress = text),
-          () => {},
-        );
-    }, LATE_MS);
-    return () => clearInterval(timer);
-  });
-
-  function runWithProgress(send: Perform): Promise<unknown> {
-    return run((request, silent) => {
-      plan = request.plan;
-      return send(request, silent);
+  function runWithProgress(send: Perform, isClosed: () => boolean): Promise<unknown> {
+    return run(async (request, silent) => {
+      const change = request.plan ? new RunningChange(request.plan, target, isClosed) : undefined;
+      running = change;
+      const result = await send(request, silent);
+      change?.end();
+      running = undefined;
+      return result;
     });
   }
 
@@ -116,7 +106,7 @@
     const before = toggles;
     busy = true;
     const timer = setTimeout(() => (isLate = toggles === before), LATE_MS);
-    const succeeded = await runConfirmed(target, runWithProgress, allows);
+    const succeeded = await runConfirmed(target, (send) => runWithProgress(send, () => toggles !== before), allows);
     clearTimeout(timer);
     busy = isLate = false;
     if (toggles !== before) return;
@@ -146,7 +136,7 @@
     {#if !permission}<AllowNote />{/if}
     {#if !live.connected}<p class="warn" role="status">The server is not connected.</p>{/if}
     {#if isLate}<p class="warn gap" role="status">
-        Waiting for the server. Closing this dialog does not cancel the change. {progress}
+        Waiting for the server. Closing this dialog does not cancel the change. {running?.status}
       </p>{/if}
   </div>
   <form
@@ -172,6 +162,15 @@
   </form>
   {#snippet footer()}
     {#if !isLocal}<ConnectionLabel {target} />{/if}
+    {#if isLate && running}
+      <button
+        class="btn"
+        type="button"
+        data-testid="{testid}.stop"
+        aria-disabled={running.isStopping}
+        onclick={() => running?.stop()}>Stop</button
+      >
+    {/if}
     <button
       class="btn ghost"
       type="button"

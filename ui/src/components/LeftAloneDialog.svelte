@@ -16,6 +16,11 @@
     if (item.queue) go('keys', { open: joinKey(item.queue, item.id) });
     else go('jobs', { open: item.id });
   }
+
+  function takeOffer() {
+    leftAlone.open = false;
+    leftAlone.offer?.run();
+  }
 </script>
 
 <Modal bind:open={leftAlone.open} title="Skipped" testid="leftAlone" width={560}>
@@ -30,6 +35,11 @@
   </ul>
   {#snippet footer()}
     <CopyButton {text} what="the list" />
+    {#if leftAlone.offer}
+      <button class="btn" type="button" data-testid="leftAlone.offer" onclick={takeOffer}
+        >{leftAlone.offer.label}</button
+      >
+    {/if}
     <button class="btn" type="button" onclick={() => (leftAlone.open = false)}>Close</button>
   {/snippet}
 </Modal>

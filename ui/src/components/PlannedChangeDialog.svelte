@@ -50,7 +50,7 @@
     {#if refusal}<p class="warn" data-testid="{testid}.refusal"><Sentence text={refusal} /></p>
     {:else if preview}
       <p><Sentence text={preview.text} /></p>
-      {#if preview.warning}<p class="warn"><Sentence text={preview.warning} /></p>{/if}
+      {#each preview.warning?.split('\n') ?? [] as text, index (index)}<p class="warn"><Sentence {text} /></p>{/each}
       <DeletedJobs jobs={preview.deleted} total={preview.deletedTotal} />
     {:else}<p>Checking…</p>
     {/if}

@@ -5,6 +5,8 @@
   import { toasts } from '../lib/toasts.svelte';
   import Sentence from './Sentence.svelte';
   import Icon from './Icon.svelte';
+
+  const ICONS = { done: 'check', error: 'warn', running: 'info' } as const;
 </script>
 
 <div class="toasts" data-testid="toasts">
@@ -20,7 +22,7 @@
       onfocusin={() => (toasts.held = toast.id)}
       onfocusout={() => (toasts.held = null)}
     >
-      <span class="mark"><Icon name={toast.kind === 'error' ? 'warn' : 'check'} /></span>
+      <span class="mark"><Icon name={ICONS[toast.kind]} /></span>
       <span class="text">
         {#if toast.target !== undefined && toast.target !== (route.place.at ?? '')}
           {@const connection = placeOf(toast.target)}
@@ -81,6 +83,9 @@
   }
   .error .mark {
     color: var(--danger);
+  }
+  .running .mark {
+    color: var(--text2);
   }
   .text {
     flex: 1;

@@ -34,6 +34,7 @@
   import JobLogs from './JobLogs.svelte';
   import { hasLostWorker, stateWord, summarize, toneOfJob } from './jobSummary';
   import { readJob } from './removed';
+  import SavedCopyLink from './SavedCopyLink.svelte';
 
   let { id, onclose }: { id: string; onclose: () => void } = $props();
 
@@ -118,6 +119,7 @@
       <p role="status">
         {job ? 'This job no longer exists. Its last known data is shown below.' : 'No job has this ID.'}
       </p>
+      <SavedCopyLink {id} />
     </Outcome>
   {:else if detail.error}
     <p class="callout tone-danger notice" role="alert">{detail.error}</p>

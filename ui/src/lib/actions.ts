@@ -137,14 +137,18 @@ async function performUndo(undo: ActionRequest, target: Target): Promise<void> {
 
 function offerFor(result: ActionResult, target: Target): ToastOffer | null {
   const left = result.leftAlone;
-  if (left.length > 0) return { label: 'Show', run: () => showLeftAlone(result.message, left) };
-  const { seq, jobId, savedChange: change } = result;
+  const copies = copiesOffer(result, target);
+  if (left.length > 0) return { label: 'Show', run: () => showLeftAlone(result.message, left, copies) };
+  const { seq, jobId } = result;
   if (seq != null) return { label: 'View in Adds', run: () => goAt(target, 'adds', { open: String(seq) }) };
-  if (change) {
-    const show = () => goAt(target, 'jobs', { state: 'removed', change });
-    if (result.canBringBack === false) return { label: 'Show removed jobs', run: show };
-    return { label: 'Bring back…', run: () => (target === currentTarget() ? bringBack(change) : show()) };
-  }
+  if (copies) return copies;
   if (result.code !== 'keyTaken' || !jobId) return null;
   return { label: 'Show owner', run: () => goAt(target, 'jobs', { open: jobId }) };
+}
+
+function copiesOffer({ savedChange: change, canBringBack }: ActionResult, target: Target): ToastOffer | null {
+  if (!change) return null;
+  const show = () => goAt(target, 'jobs', { state: 'removed', change });
+  if (canBringBack === false) return { label: 'Show removed jobs', run: show };
+  return { label: 'Bring back…', run: () => (target === currentTarget() ? bringBack(change) : show()) };
 }

@@ -10,7 +10,7 @@ export interface ToastOffer {
 
 export interface Toast {
   id: number;
-  kind: 'done' | 'error';
+  kind: 'done' | 'error' | 'running';
   text: string;
   count: number;
   offer: ToastOffer | null;
@@ -63,6 +63,21 @@ class Toasts {
 
   error(text: string, offer: ToastOffer | null = null, target?: Target): void {
     this.add({ kind: 'error', text, offer, stayMs: 0, undo: false, target });
+  }
+
+  /** Shows work in progress until the caller closes the returned toast. It never appears inside a dialog. */
+  running(text: string, offer: ToastOffer | null, target: Target): number {
+    const id = this.nextId++;
+    this.list = [
+      ...this.list,
+      { id, kind: 'running', text, offer, target, count: 1, stayMs: 0, leftMs: 0, undo: false },
+    ];
+    return id;
+  }
+
+  setText(id: number, text: string): void {
+    const toast = this.list.find((t) => t.id === id);
+    if (toast) toast.text = text;
   }
 
   close(id: number): void {
@@ -124,7 +139,8 @@ class Toasts {
       same.offer = toast.offer;
     } else {
       const entry = { ...toast, id: this.nextId++, count: 1, leftMs: toast.stayMs };
-      this.list = [...this.list, entry].slice(-SHOWN_MAX);
+      const all = [...this.list, entry];
+      this.list = all.filter((t, index) => t.kind === 'running' || index >= all.length - SHOWN_MAX);
     }
     this.timer ??= setInterval(() => this.step(), STEP_MS);
   }

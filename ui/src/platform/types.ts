@@ -81,6 +81,7 @@ interface Reads {
   replayLocallyPreview: ChangePreview;
   erasePreview: ChangePreview;
   changeProgress: Text;
+  stopChange: Text;
   jobsPreview: JobsPreview;
   removeFlowPreview: ChangePreview;
   replayAddsPreview: RecoveryPreview;

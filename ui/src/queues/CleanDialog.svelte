@@ -32,8 +32,13 @@
   /** Kept while the next preview loads. */
   let states = $state.raw<CleanPreview['states']>([{ state: 'completed', allowed: true, reason: null, jobs: null }]);
 
+  /** Bull has no prioritized jobs, and many other queues have none. */
+  const isUnused = ({ state, jobs }: CleanPreview['states'][number]) =>
+    state === 'prioritized' && jobs === 0 && state !== jobState;
   const choices = $derived(
-    states.filter(({ allowed }) => allowed).map(({ state }) => ({ value: state, label: capitalized(state) })),
+    states
+      .filter((one) => one.allowed && !isUnused(one))
+      .map(({ state }) => ({ value: state, label: capitalized(state) })),
   );
   const error = $derived(preview.gone ? 'This queue no longer exists.' : preview.error);
   const blocked = $derived.by(() => {
@@ -81,9 +86,8 @@
             {@const others = preview.value.matching - preview.value.jobIds.length}
             <dt>Job IDs:</dt>
             <dd>
-              <code>{preview.value.jobIds.map((id) => shortId(id)).join(', ')}</code>{others > 0
-                ? ` and ${count(others)} more`
-                : ''}
+              {#each preview.value.jobIds as id, index (index)}{index > 0 ? ', ' : ''}<code>{shortId(id)}</code
+                >{/each}{others > 0 ? ` and ${count(others)} more` : ''}
             </dd>
           {/if}
           <dt>Not affected:</dt>
@@ -106,6 +110,9 @@
   }
   .warn {
     margin-top: var(--s2);
+  }
+  code {
+    display: inline-block;
   }
   dd {
     color: var(--text);

@@ -291,5 +291,9 @@
   testid="schedules.delete.dialog"
   run={(send) => send({ type: 'actOnSchedule', name: named, queue, act: 'delete' })}
 >
-  <p>This schedule will no longer add jobs to {quotedQueue(queue)}. Existing jobs are kept. This cannot be undone.</p>
+  <p>
+    This schedule will no longer add jobs to {quotedQueue(queue)}. {isBullMq(queue)
+      ? 'The delayed job of its next run is removed, and its other jobs are kept.'
+      : 'Existing jobs are kept.'} This cannot be undone.
+  </p>
 </ConfirmDialog>

@@ -130,3 +130,35 @@ it('many jobs are removed only after a question, and those left alone are listed
   const list = await screen.findByTestId('leftAlone');
   expect(within(list).getByTestId('leftAlone.item').textContent).toContain('It is active');
 });
+
+async function confirmRemoval() {
+  const { user, rows } = await open();
+  for (const row of rows) await user.click(within(row).getByTestId('jobs.check'));
+  await user.click(await screen.findByTestId('jobs.bulk.remove'));
+  await user.click(await screen.findByRole('button', { name: 'Remove 1 job' }));
+  return user;
+}
+
+it('a removal that skips jobs offers to bring back the others', async () => {
+  const leftAlone = [{ id: active.id, queue: '', reason: 'The job is active.' }];
+  host.handlers.bulkJobs = () => done('Removed 1 job.', { leftAlone, savedChange: 'c1' });
+  const user = await confirmRemoval();
+  await user.click(await screen.findByTestId('toast.offer'));
+  await user.click(await screen.findByTestId('leftAlone.offer'));
+  await waitFor(() => expect(host.sent('bringBackPreview')).toEqual([{ type: 'bringBackPreview', id: 'c1' }]));
+});
+
+it.each(['dialog', 'toast'])('a slow removal can be stopped from its %s', async (where) => {
+  let finish = () => {};
+  host.handlers.bulkJobs = () => new Promise((resolve) => (finish = () => resolve(done('Removed 7 jobs.')))) as never;
+  host.handlers.changeProgress = () => ({ text: '7 done so far.', bytes: 14, complete: true });
+  const user = await confirmRemoval();
+  if (where === 'toast') await user.click(screen.getByTestId('jobs.bulk.dialog.cancel'));
+  await screen.findByText(/7 done so far/);
+  expect(host.sent('stopChange')).toEqual([]);
+  await user.click(await screen.findByText('Stop'));
+  expect(host.sent('stopChange')[0]).toEqual({ type: 'stopChange', of: 'p1' });
+  await screen.findByText(/Stopping after the current step/);
+  finish();
+  await waitFor(() => expect(screen.queryByText(/Stopping/)).toBeNull());
+});

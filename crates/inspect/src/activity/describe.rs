@@ -31,7 +31,8 @@ pub fn describe(request: &Request, remote: Option<&ServerUrl>) -> Option<Change>
             | SavedRequest::BringBackPreview { .. }
             | SavedRequest::ReplayLocallyPreview { .. }
             | SavedRequest::ErasePreview { .. }
-            | SavedRequest::ChangeProgress { .. },
+            | SavedRequest::ChangeProgress { .. }
+            | SavedRequest::StopChange { .. },
         ) => None,
     }
 }

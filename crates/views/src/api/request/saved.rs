@@ -25,4 +25,6 @@ pub enum SavedRequest {
     EraseSavedJobs { queue: Option<String>, change: Option<String> },
     /// Returns as `Text` how far the running change with this plan has come.
     ChangeProgress { of: String },
+    /// Stops the running change with this plan after its current step, and responds like `ChangeProgress`.
+    StopChange { of: String },
 }

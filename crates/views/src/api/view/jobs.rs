@@ -344,7 +344,7 @@ pub struct ChangePreview {
     /// The first of the jobs that it deletes or brings back.
     pub deleted: Vec<super::FlowJob>,
     pub deleted_total: u64,
-    /// The work that it deletes or repeats.
+    /// The work that it deletes or repeats. Each line is a paragraph.
     pub warning: Option<String>,
     /// The confirmation sends this back.
     pub plan: Option<String>,
