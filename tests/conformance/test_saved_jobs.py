@@ -483,3 +483,12 @@ def test_a_new_payload_is_not_called_older(t):
     t.server.add("q", key="k", replace=True)
     contains(run(*in_queue(t, "replay", job), code=1).stderr, "older payload")
     assert "older payload" not in run(*in_queue(t, "replay", job, "--data", '"new"', "--yes")).stderr
+
+
+@on("bullmq")
+def test_a_result_counts_the_jobs_that_cannot_come_back(t):
+    plain, scheduled = (t.server.add_in_state("q", "failed") for _ in range(2))
+    t.server.redis("HSET", f"bull:q:{scheduled}", "rjk", "nightly")
+    output = run(*in_queue(t, "clean", "--state", "failed", "--yes")).stderr
+    contains(output, "Saved a copy of 2 jobs. Of those, 1 belonged to")
+    assert [row["id"] for row in undo(output, code=3)] == [plain]

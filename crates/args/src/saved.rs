@@ -41,7 +41,7 @@ pub(crate) struct SavedArgs {
     /// Bring back all jobs that this change removed. `onceoverd activity` shows its ID
     #[arg(long, value_name = "ID", group = "saved", conflicts_with_all = ["id", "add", "data", "not_run"])]
     change: Option<String>,
-    /// Bring jobs back a second time
+    /// Bring a job back a second time, or the missing jobs of a change
     #[arg(long, requires = "saved", conflicts_with_all = ["id", "add", "not_run", "local"])]
     again: bool,
     /// With --yes, bring jobs back although the server has restarted or cannot be identified

@@ -76,7 +76,8 @@ impl Client {
             let mut records = self.read_together(group).await.unwrap_or_default().into_iter();
             for job in group {
                 let copy = match records.next() {
-                    Some(record) => self.copy_of(record).await,
+                    Some(Some(record)) => self.copy_of(record).await,
+                    Some(None) => Ok(None),
                     None => self.read_copy(job, as_json).await,
                 };
                 match &copy {
@@ -94,7 +95,7 @@ impl Client {
     }
 
     /// Returns `None` if the jobs must be read one by one. On bunqueue, they always are, because a repeated read would use up its rate limit.
-    async fn read_together(&self, jobs: &[Job]) -> Option<Vec<PackedRecord>> {
+    async fn read_together(&self, jobs: &[Job]) -> Option<Vec<Option<PackedRecord>>> {
         let is_small = |job: &Job| job.data.bytes().is_some_and(|bytes| bytes <= SMALL_PAYLOAD_BYTES);
         if self.kind == ServerKind::Bunqueue || self.connection.is_http() || !jobs.iter().all(is_small) {
             return None;

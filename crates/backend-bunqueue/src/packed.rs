@@ -46,17 +46,21 @@ impl Connection {
         Ok(Some(PackedRecord { record, data }))
     }
 
-    /// Downloads the records of small jobs over TCP in one round trip. Returns `None` unless all exist and are still small.
-    pub(crate) async fn read_small_records(&self, jobs: &[Job]) -> Option<Vec<PackedRecord>> {
+    /// Downloads the records of small jobs over TCP in one round trip. Returns `None` unless each is still small, or is gone.
+    pub(crate) async fn read_small_records(&self, jobs: &[Job]) -> Option<Vec<Option<PackedRecord>>> {
         let requests: Vec<BytesMut> = jobs.iter().map(|job| pack(&json!({ "cmd": "GetJob", "id": job.id }))).collect();
         let requests: Vec<&[u8]> = requests.iter().map(AsRef::as_ref).collect();
         let mut slot = self.transport.lock().await;
         let mut records = Vec::with_capacity(jobs.len());
         for received in self.run_pipeline(&mut slot, &requests, LARGE_BYTES, &|| false).await.ok()? {
             let Pipelined { response, body, .. } = received?;
+            if response.as_ref().is_err_and(|rejection| rejection.is_not_found()) {
+                records.push(None);
+                continue;
+            }
             let job = field(Raw::parse_response(&body).ok()?, "job")?;
             let data = field(job, "data").map(|data| body.slice_ref(data.bytes()));
-            records.push(PackedRecord { record: response.ok()?["job"].take(), data: Ok(data) });
+            records.push(Some(PackedRecord { record: response.ok()?["job"].take(), data: Ok(data) }));
         }
         Some(records)
     }

@@ -88,7 +88,7 @@ pub enum Refusal {
     #[error("The job is active and locked by a worker.")]
     Locked,
     #[error(
-        "The job belongs to a flow. Its parent would wait forever or run without it. Retry a failed job, or use Remove flow in the UI."
+        "The job belongs to a flow. Its parent would wait forever or run without it. Retry a failed job, or remove the whole flow: with Remove flow in the UI, or on a bunqueue connection by removing the parent first."
     )]
     Awaited,
     #[error(

@@ -152,6 +152,11 @@ pub struct LateCopy {
 }
 
 impl JobCopy {
+    /// Returns whether a copy with this job's ID is of that very job, and not of one that has reused the ID.
+    pub fn is_of(&self, job: &Job) -> bool {
+        self.job.added_at == job.added_at
+    }
+
     /// Creates the copy of the add that is deferred under `key`.
     pub fn of_deferred_add(request: AddRequest, key: &str) -> JobCopy {
         let job = Job {
@@ -292,7 +297,12 @@ impl Guarded {
 
     /// Reads a job exactly as it is stored.
     pub async fn read_copy(&self, job: &Job) -> CopyRead {
-        self.read(self.backend.read_copies(std::slice::from_ref(job))).await?.pop().unwrap_or(Ok(None))
+        self.read_copies(std::slice::from_ref(job)).await?.pop().unwrap_or(Ok(None))
+    }
+
+    /// See [`Writer::read_copies`](crate::Writer::read_copies).
+    pub async fn read_copies(&self, jobs: &[Job]) -> Result<Vec<CopyRead>> {
+        self.read(self.backend.read_copies(jobs)).await
     }
 
     /// Returns whether the server still has the very job or deferred add that was copied.
@@ -300,7 +310,7 @@ impl Guarded {
         Box::pin(async move {
             let job = Job { queue: self.queue_of_copy(&copy.job.queue), ..copy.job.clone() };
             if !copy.is_deferred_add {
-                return Ok(self.read_copy(&job).await?.is_some_and(|now| now.job.added_at == job.added_at));
+                return Ok(self.read_copy(&job).await?.is_some_and(|now| now.is_of(&job)));
             }
             let key = match self.key(&job.queue.to_string(), job.key.as_deref().unwrap_or_default()).await {
                 // The queue no longer exists.

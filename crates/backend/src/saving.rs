@@ -148,7 +148,7 @@ impl Guarded {
         let mut unread = &indexes[..];
         while !unread.is_empty() {
             let selected = select(jobs, &unread[..unread.len().min(self.removal_batch_size())]);
-            let reads = self.read(self.backend.read_copies(&selected)).await;
+            let reads = self.read_copies(&selected).await;
             let reads = reads.unwrap_or_else(|error| vec![Err(error); selected.len()]);
             let (read_indexes, rest) = unread.split_at(reads.len());
             unread = rest;

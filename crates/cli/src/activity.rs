@@ -80,5 +80,6 @@ fn saved_jobs_hint(entry: &Entry) -> Option<String> {
     let address = &entry.server.address;
     let server = if address.starts_with("local:") { &[][..] } else { std::slice::from_ref(address) };
     let command = shell::flags_only("jobs", server, &[("change", entry.change.as_deref()?)])?;
-    Some(format!("To list the jobs that it deleted: {command} --removed"))
+    let port = if server.is_empty() { " (add --port unless that broker uses the default port)" } else { "" };
+    Some(format!("To list the jobs that it deleted{port}: {command} --removed"))
 }

@@ -70,7 +70,11 @@ pub fn print_receipt(archive: &Archive, address: &ServerUrl) {
     };
     let jobs = plural(receipt.saved, "job");
     let pronoun = if receipt.saved == 1 { "it" } else { "them" };
-    if can_return {
+    let tied = archive.count_tied().unwrap_or(0);
+    if can_return && tied > 0 {
+        let limit = format!("{} belonged to a flow, schedule or group, and can only be read", count(tied));
+        note(format!("Saved a copy of {jobs}. Of those, {limit}. To bring back the rest:\n  {command}"));
+    } else if can_return {
         note(format!("Saved a copy of {jobs}. To bring {pronoun} back:\n  {command}"));
     } else {
         note(format!("Saved a copy of {jobs}. To read {pronoun}:\n  {command} --removed --json"));
@@ -104,14 +108,15 @@ pub async fn bring_back(
         terminal::warn(&warning);
     }
     if plan.total() == 0 {
-        let reason = if plan.has_replayed && plan.left_out() == 0 {
-            "The jobs were already brought back.".to_owned()
-        } else {
-            plan.summary()
-        };
+        let reason =
+            if plan.are_all_back() { "The jobs were already brought back.".to_owned() } else { plan.summary() };
         recorder.inspect(|recorder| recorder.explain_refusal(&reason));
-        if plan.has_replayed {
-            note("To add such jobs a second time, pass --again.");
+        if plan.can_repeat {
+            note(if args.id.is_some() {
+                "To add the job a second time, pass --again."
+            } else {
+                "To add the jobs that the server no longer has, pass --again."
+            });
         } else if plan.left_out() == 0
             && let Some(id) = &args.id
             && let Some(seq) = adds::newest_creator(server, queue, id).await
@@ -183,11 +188,14 @@ pub async fn replay_locally(
     recorder: Option<&Recorder>,
 ) -> Result<u8, Error> {
     let source = crate::open(&args.source, None).await?;
-    if local.system() != System::Onceover || local.server_ids() == source.server_ids() {
-        let message = format!(
-            "{} is not a separate Onceover broker. Pass the local broker's port with --local-port.",
-            local.title()
-        );
+    if local.system() == System::Onceover && local.server_ids() == source.server_ids() {
+        let message =
+            "The job is already on the local broker. Omit --local, or pass another broker's port with --local-port.";
+        return Err(Error::new(ErrorKind::InvalidInput, message));
+    }
+    if local.system() != System::Onceover {
+        let message =
+            format!("{} is not an Onceover broker. Pass the local broker's port with --local-port.", local.title());
         return Err(Error::new(ErrorKind::InvalidInput, message));
     }
     let copy = if args.is_removed {

@@ -98,7 +98,7 @@ fn target(url: &ServerUrl) -> Result<Target> {
         }
     };
     if url.lacks_sentinel_password() {
-        let message = "sentinelUsername needs a Sentinel password. Add sentinelPassword to the address, or remove sentinelUsername.";
+        let message = "sentinelUsername needs a Sentinel password. Set REDIS_SENTINEL_PASSWORD, add sentinelPassword to the address, or remove sentinelUsername.";
         return Err(Error::sentinel_login(message));
     }
     Ok(Target::Redis(Settings {

@@ -1,6 +1,7 @@
 //! Adds saved jobs again, each with an ordinary add plan. Payloads stay in the file until they are sent.
 
-use super::{Copies, storage, text};
+use super::presence::{self, Presence};
+use super::{Copies, Progress, storage, text};
 use crate::ActionError;
 use crate::adds::{self, AddReport, Warnings};
 use onceover_activity::saved::SavedJob;
@@ -15,10 +16,13 @@ use onceover_backend::{
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::decision::predicted_sentences;
-use onceover_views::text::words::{code, count, plural, visible_sentence};
+use onceover_views::text::words::{code, count, plural};
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 const REPLAYED: &str = "replayed";
+const SENT: &str = "sent";
+const PRESENT: &str = "present";
+const ROLLED_BACK: &str = "rolled back";
 const SAMPLE_BYTES_MAX: usize = 1_000;
 const RESTORED: &str = "Payloads, options, order and due times are kept. Generated IDs, past attempts, errors, progress and logs are \
     not restored, and the jobs join the queue as new adds, so `lifo` and priorities apply again.";
@@ -28,6 +32,9 @@ const MAY_BE_OLDER: &str =
     "If another client edited the job or reused its ID during the removal, the copy has the earlier version.";
 const CHECK_QUEUE: &str =
     "If it is not in the queue and has not run, bring back only that job (`--removed ID --again`).";
+const STILL_EXISTS: &str = "The server has the original job again, for example after a failover or a restart.";
+const NOT_FOUND: &str =
+    "No job has that ID and payload now. It may have run, or been edited, removed, or lost in a failover or restart.";
 const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free, or remove the other job first.";
 const SAME_KEY: &str = "The copy is kept. Bring it back on its own (`--removed ID`) once the key is free.";
 
@@ -40,8 +47,11 @@ pub struct BringBack {
     pub queues: BTreeSet<QueueName>,
     /// Whether the copies may come from another server.
     pub is_unverified: bool,
-    /// Whether a job was left out because it has been brought back before.
-    pub has_replayed: bool,
+    /// Whether a job was left out that `repeats` would include.
+    pub can_repeat: bool,
+    repeats: bool,
+    /// Whether the user has selected one job, and not a whole change.
+    is_single: bool,
     /// The prediction for the first job.
     prediction: Option<String>,
     /// The copies that share their key with a later job.
@@ -119,6 +129,25 @@ fn linked(request: AddRequest, seq: Option<u64>) -> AddRequest {
     AddRequest { seq, status: seq.map(|_| Box::default()), ..request }
 }
 
+/// Says why an add could repeat a job's work, with the kind of that remark. `logged_replay` comes from a broker's add log.
+fn repetition(
+    saved: &SavedJob,
+    presence: Option<&Presence>,
+    logged_replay: Option<u64>,
+) -> Option<(&'static str, String)> {
+    if matches!(presence, Some(Presence::Original)) {
+        return Some((ROLLED_BACK, STILL_EXISTS.to_owned()));
+    }
+    let reason =
+        text::replayed(saved).or(logged_replay.map(|seq| format!("Add #{seq} has already replayed the job.")))?;
+    Some(match (presence, &saved.replayed_as) {
+        (Some(Presence::BroughtBack), _) => (PRESENT, reason),
+        (None, Some(_)) => (REPLAYED, format!("{reason} {NOT_FOUND}")),
+        (_, None) if logged_replay.is_none() => (SENT, reason),
+        _ => (REPLAYED, reason),
+    })
+}
+
 fn creates_work(plan: &AddJob) -> bool {
     let decision = plan.prediction.decision;
     decision.outcome() == Outcome::Created || matches!(decision, DecisionCode::NextHeld | DecisionCode::NextUpdated)
@@ -130,14 +159,16 @@ fn is_rejection(error: &Error) -> bool {
 }
 
 impl BringBack {
-    /// Changes nothing. `repeats` includes the jobs that have been brought back before.
+    /// Changes nothing. `repeats` includes the jobs that have been brought back before. Of a whole change, it still leaves out those
+    /// that the server has.
     pub fn plan(copies: &Copies, repeats: bool) -> BoxFuture<'_, Result<BringBack>> {
         Box::pin(async move {
             let superseded = copies.archive.superseded(&copies.selection).map_err(storage)?;
-            let mut plan = BringBack { superseded, ..BringBack::default() };
+            let is_single = copies.selection.id.is_some() || copies.selection.number.is_some();
+            let mut plan = BringBack { superseded, repeats, is_single, ..BringBack::default() };
             let mut queues: HashMap<QueueName, QueueFacts> = HashMap::new();
             for numbers in copies.archive.replay_order(&copies.selection).map_err(storage)?.chunks(BATCH_SIZE) {
-                in_batch(plan.plan_batch(copies, numbers, &mut queues, repeats)).await?;
+                in_batch(plan.plan_batch(copies, numbers, &mut queues)).await?;
             }
             Ok(plan)
         })
@@ -148,8 +179,8 @@ impl BringBack {
         copies: &Copies,
         numbers: &[i64],
         queues: &mut HashMap<QueueName, QueueFacts>,
-        repeats: bool,
     ) -> Result<()> {
+        let present = presence::read(copies, numbers).await?;
         for (index, number) in numbers.iter().enumerate() {
             let Some(saved) = copies.get(*number)? else { continue };
             let queue = &saved.copy.job.queue;
@@ -162,7 +193,7 @@ impl BringBack {
             if index == BATCH_SIZE - 1 {
                 facts.now = backend.now().await?;
             }
-            match self.plan_job(backend, &saved, &mut facts, repeats).await {
+            match self.plan_job(backend, &saved, &mut facts, present.get(number)).await {
                 Err(error) if is_rejection(&error) => self.skipped.add("rejected", &saved, error.message),
                 planned => planned?,
             }
@@ -176,7 +207,7 @@ impl BringBack {
         backend: &Guarded,
         saved: &SavedJob,
         facts: &mut QueueFacts,
-        repeats: bool,
+        presence: Option<&Presence>,
     ) -> Result<()> {
         let job = &saved.copy.job;
         if let Some(tie) = saved.copy.tie {
@@ -193,17 +224,18 @@ impl BringBack {
             }
             other => other.and_then(|(.., status)| status.clone()),
         };
-        let logged_replay = status.and_then(|status| status.replay);
-        let replayed =
-            text::replayed(saved).or(logged_replay.map(|seq| format!("Add #{seq} has already replayed the job.")));
-        if let (Some(replayed), false) = (&replayed, repeats) {
-            self.has_replayed = true;
-            if saved.replayed_as.is_some() || logged_replay.is_some() {
-                self.skipped.add(REPLAYED, saved, replayed);
-            } else {
-                self.skipped.add("sent", saved, format!("{replayed} {CHECK_QUEUE}"));
+        let repetition = repetition(saved, presence, status.and_then(|status| status.replay));
+        if let Some((kind, reason)) = &repetition {
+            let is_repeatable = self.is_single || ![PRESENT, ROLLED_BACK].contains(kind);
+            if !(self.repeats && is_repeatable) {
+                self.can_repeat |= is_repeatable;
+                self.skipped.add(
+                    kind,
+                    saved,
+                    if *kind == SENT { format!("{reason} {CHECK_QUEUE}") } else { reason.clone() },
+                );
+                return Ok(());
             }
-            return Ok(());
         }
         let mut step =
             Step { number: saved.number, replays: saved.replays, losses: Vec::new(), seq: creator.map(|add| add.1) };
@@ -230,8 +262,11 @@ impl BringBack {
         if job.state == JobState::Failed {
             self.warnings.add("failed", saved, "A failed job comes back as a waiting job, and runs again.");
         }
-        if let Some(replayed) = replayed {
-            self.warnings.add(REPLAYED, saved, replayed + " Its work may run twice.");
+        if let Some((kind, reason)) = repetition {
+            self.warnings.add(kind, saved, reason + " Its work may run twice.");
+        }
+        if let Some(Presence::Unknown(cause)) = presence {
+            self.warnings.add("unread", saved, format!("Cannot check whether the server already has the job. {cause}"));
         }
         self.is_unverified |= !saved.is_verified;
         if self.sample.len() < SAMPLE_ROWS {
@@ -297,7 +332,16 @@ impl BringBack {
 
     /// Counts the skipped jobs, except those that are known to be back already.
     pub fn left_out(&self) -> u64 {
-        self.skipped.0.iter().filter(|(kind, _)| **kind != REPLAYED).map(|(_, (jobs, ..))| jobs).sum()
+        self.skipped
+            .0
+            .iter()
+            .filter(|(kind, _)| ![REPLAYED, PRESENT, ROLLED_BACK].contains(kind))
+            .map(|(_, (jobs, ..))| jobs)
+            .sum()
+    }
+
+    pub fn are_all_back(&self) -> bool {
+        self.total() + self.left_out() == 0 && !self.skipped.0.is_empty()
     }
 
     pub fn warnings(&self) -> Vec<String> {
@@ -316,7 +360,7 @@ impl BringBack {
         on_added: &'a (dyn Fn(&Job, &AddReport) + Sync),
     ) -> BoxFuture<'a, Progress> {
         Box::pin(async move {
-            let mut progress = Progress { left_out: self.left_out(), ..Progress::default() };
+            let mut progress = Progress::new(self.left_out());
             for steps in self.steps.chunks(BATCH_SIZE) {
                 progress.error = in_batch(send_batch(copies, steps, &mut progress, on_added)).await.err();
                 if progress.error.is_some() {
@@ -342,10 +386,7 @@ async fn send_batch(
                 copies.archive.record_progress(1);
                 on_added(&job, &report);
             }
-            Err(ActionError::Refused(reason)) => {
-                progress.skipped += 1;
-                progress.reason.get_or_insert(reason);
-            }
+            Err(ActionError::Refused(reason)) => progress.skip(reason),
             Err(ActionError::Unknown(message)) => return Err(Error::new(ErrorKind::Unconfirmed, message)),
             Err(ActionError::Backend(error)) => return Err(error),
         }
@@ -379,58 +420,4 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
     // After an error here, the copy says that its add was not confirmed.
     let _ = copies.archive.finish_claim(step.number, sent.as_ref().ok().map(|report| &*report.result.job));
     Ok((saved.copy.job, sent?))
-}
-
-/// The result of bringing jobs back.
-#[derive(Default)]
-pub struct Progress {
-    pub added: u64,
-    /// The planned jobs that were not added.
-    pub skipped: u64,
-    /// See [`BringBack::left_out`].
-    pub left_out: u64,
-    pub error: Option<Error>,
-    /// See [`AddResult::is_partial`](onceover_backend::AddResult::is_partial).
-    pub is_partial: bool,
-    /// The added jobs that replaced their key's owner.
-    replaced: u64,
-    /// The first distinct [`AddResult::notes`](onceover_backend::AddResult::notes).
-    notes: Vec<String>,
-    /// Why the first job was skipped.
-    reason: Option<String>,
-    last_message: String,
-}
-
-impl Progress {
-    fn record(&mut self, report: &AddReport) {
-        self.added += 1;
-        self.is_partial |= report.result.is_partial;
-        self.replaced += u64::from(report.result.decision == Decision::Replaced);
-        self.last_message.clone_from(&report.message);
-        for note in &report.result.notes {
-            if self.notes.len() < SAMPLE_ROWS && !self.notes.contains(note) {
-                self.notes.push(note.clone());
-            }
-        }
-    }
-
-    /// Leaves out the error.
-    pub fn message(&self) -> String {
-        let mut message = format!("Brought back {}.", plural(self.added, "job"));
-        if self.added == 1 {
-            message += &format!(" {}", self.last_message);
-        } else {
-            if self.replaced > 0 {
-                message += &format!(" Replaced {} with the same key.", plural(self.replaced, "other job"));
-            }
-            message.extend(self.notes.iter().map(|note| format!(" {}", visible_sentence(note))));
-        }
-        if self.left_out > 0 {
-            message += &format!(" The preview left out {}.", plural(self.left_out, "job"));
-        }
-        if let Some(reason) = &self.reason {
-            message += &format!(" Skipped {}. {reason}", plural(self.skipped, "job"));
-        }
-        message
-    }
 }

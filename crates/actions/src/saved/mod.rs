@@ -3,11 +3,14 @@
 mod bring_back;
 mod erase;
 mod local;
+mod presence;
+mod progress;
 pub mod text;
 
-pub use bring_back::{BringBack, Progress};
+pub use bring_back::BringBack;
 pub use erase::Erasure;
 pub use local::{LocalReplay, local_queue};
+pub use progress::Progress;
 
 use onceover_activity::saved::{Archive, SavedJob, Selection, ServerKey};
 use onceover_backend::{BoxFuture, Error, ErrorKind, Guarded, Job, JobDetail, QueueName, QueueSystem, Result};

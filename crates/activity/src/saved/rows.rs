@@ -249,6 +249,15 @@ impl Archive {
         self.store.read(|connection| Ok(connection.prepare(&query)?.exists([])?))
     }
 
+    /// Counts the copies of this change that have a [`JobCopy::tie`].
+    pub fn count_tied(&self) -> Result<u64, String> {
+        // The limit ends the scan at the change's first copy.
+        let query = "SELECT count(tie) FROM (SELECT tie FROM jobs WHERE change = ? ORDER BY number DESC LIMIT ?)";
+        let values = (&self.change, self.receipt().saved.cast_signed());
+        self.store
+            .read(|connection| Ok(connection.query_row(query, values, |row| row.get::<_, i64>(0))?.unsigned_abs()))
+    }
+
     /// Returns the numbers of the removed jobs in the order in which to add them again.
     pub fn replay_order(&self, selection: &Selection) -> Result<Vec<i64>, String> {
         let condition = selection.condition();

@@ -50,6 +50,9 @@ pub fn from_redis(error: &RedisError, address: &Address) -> Error {
 pub fn from_first_request(error: &RedisError, address: &Address) -> Error {
     let mut converted = from_redis(error, address);
     if error.is_connection_dropped() {
+        if address.is_announced {
+            converted.message.push_str(" If a failover is in progress, try again after it.");
+        }
         converted.message.push_str(TLS_HINT);
     }
     converted
@@ -138,8 +141,8 @@ fn unreachable(message: String) -> Error {
 fn announced_hint(address: &Address) -> Option<String> {
     address.is_announced.then(|| {
         format!(
-            " The cluster or Sentinel announces this address. If the server is up but behind a tunnel or NAT, add \
-             ?nat={}=HOST:PORT to your address.",
+            " The cluster or Sentinel announces this address. If the server is down, try again after the failover. \
+             If it is behind a tunnel or NAT, add ?nat={}=HOST:PORT to your address.",
             address.endpoint
         )
     })

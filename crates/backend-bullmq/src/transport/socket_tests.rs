@@ -16,7 +16,7 @@ fn a_response_that_trickles_in_times_out() {
         }
     });
     let stream = Stream::Plain(Timed::new(Box::new(client), Duration::from_millis(100)));
-    let mut socket = Socket { stream, parser: Parser::new(), database: 0 };
+    let mut socket = Socket { stream, parser: Parser::new(), database: 0, responded_at: Instant::now() };
     assert!(socket.req_command(&cmd("PING")).unwrap_err().is_timeout());
     drop(socket);
     server.join().unwrap();

@@ -1,0 +1,81 @@
+//! Finds out which saved jobs their server has now. A failover, a crash or a restored backup can undo a removal or an add that the server
+//! had confirmed.
+
+use super::Copies;
+use onceover_backend::saved::CopyRead;
+use onceover_backend::{Backend, ErrorKind, Job, QueueName, Result, System};
+use std::collections::{BTreeMap, HashMap};
+
+pub(super) enum Presence {
+    /// The removed job itself exists.
+    Original,
+    /// The job that brought it back exists, with the same payload.
+    BroughtBack,
+    /// A job has one of their IDs, but cannot be read for this reason.
+    Unknown(String),
+}
+
+/// The jobs to look for in one queue.
+#[derive(Default)]
+struct Lookups {
+    jobs: Vec<Job>,
+    /// For each job, the number of its copy and what a match means.
+    meanings: Vec<(i64, Presence)>,
+}
+
+/// Checks one batch of copies. The result has no entry for a copy whose job is absent.
+pub(super) async fn read(copies: &Copies, numbers: &[i64]) -> Result<HashMap<i64, Presence>> {
+    let mut found = HashMap::new();
+    for (queue, Lookups { jobs, meanings }) in lookups(copies, numbers)? {
+        let mut meanings = meanings.into_iter();
+        let mut unread = &jobs[..];
+        while !unread.is_empty() {
+            let reads = copies.backend(&queue)?.read_copies(unread).await?;
+            let (read_jobs, rest) = unread.split_at(reads.len());
+            unread = rest;
+            for ((wanted, read), (number, meaning)) in read_jobs.iter().zip(reads).zip(meanings.by_ref()) {
+                if let Some(presence) = compare(wanted, read, meaning)? {
+                    found.entry(number).or_insert(presence);
+                }
+            }
+        }
+    }
+    Ok(found)
+}
+
+fn lookups(copies: &Copies, numbers: &[i64]) -> Result<BTreeMap<QueueName, Lookups>> {
+    let mut queues: BTreeMap<QueueName, Lookups> = BTreeMap::new();
+    for &number in numbers {
+        let Some(saved) = copies.get(number)?.filter(|saved| saved.copy.tie.is_none()) else { continue };
+        let queue = saved.copy.job.queue.clone();
+        let backend = copies.backend(&queue)?;
+        let job = Job { queue: backend.queue_of_copy(&queue), ..saved.copy.job.truncated(0) };
+        let lookups = queues.entry(queue).or_default();
+        if let Some(id) = saved.replayed_as {
+            lookups.jobs.push(Job { id, ..job.clone() });
+            lookups.meanings.push((number, Presence::BroughtBack));
+        }
+        // On bunqueue, each lookup counts toward the rate limit, so removals are checked only after a restart.
+        let is_trusted = saved.is_verified && backend.system() == System::Bunqueue;
+        if !is_trusted && !saved.copy.is_deferred_add {
+            lookups.jobs.push(job);
+            lookups.meanings.push((number, Presence::Original));
+        }
+    }
+    Ok(queues)
+}
+
+fn compare(wanted: &Job, read: CopyRead, meaning: Presence) -> Result<Option<Presence>> {
+    let current = match read {
+        Ok(Some(current)) => current,
+        Ok(None) => return Ok(None),
+        Err(error) if error.kind == ErrorKind::Unreachable => return Err(error),
+        Err(error) => return Ok(Some(Presence::Unknown(error.message))),
+    };
+    // Another job can have reused the ID.
+    let is_match = match meaning {
+        Presence::Original => current.is_of(wanted),
+        _ => current.job.name == wanted.name && current.job.may_have_data_of(wanted),
+    };
+    Ok(is_match.then_some(meaning))
+}

@@ -1,0 +1,69 @@
+//! Counts and describes the jobs that have been brought back.
+
+use crate::adds::AddReport;
+use onceover_backend::{Decision, Error};
+use onceover_views::query::limits::SAMPLE_ROWS;
+use onceover_views::text::words::{plural, visible_sentence};
+
+/// The result of bringing jobs back.
+#[derive(Default)]
+pub struct Progress {
+    pub added: u64,
+    /// The planned jobs that were not added.
+    pub skipped: u64,
+    /// See [`BringBack::left_out`](super::BringBack::left_out).
+    pub left_out: u64,
+    pub error: Option<Error>,
+    /// See [`AddResult::is_partial`](onceover_backend::AddResult::is_partial).
+    pub is_partial: bool,
+    /// The added jobs that replaced their key's owner.
+    replaced: u64,
+    /// The first distinct [`AddResult::notes`](onceover_backend::AddResult::notes).
+    notes: Vec<String>,
+    /// Why the first job was skipped.
+    reason: Option<String>,
+    last_message: String,
+}
+
+impl Progress {
+    pub(super) fn new(left_out: u64) -> Progress {
+        Progress { left_out, ..Progress::default() }
+    }
+
+    pub(super) fn skip(&mut self, reason: String) {
+        self.skipped += 1;
+        self.reason.get_or_insert(reason);
+    }
+
+    pub(super) fn record(&mut self, report: &AddReport) {
+        self.added += 1;
+        self.is_partial |= report.result.is_partial;
+        self.replaced += u64::from(report.result.decision == Decision::Replaced);
+        self.last_message.clone_from(&report.message);
+        for note in &report.result.notes {
+            if self.notes.len() < SAMPLE_ROWS && !self.notes.contains(note) {
+                self.notes.push(note.clone());
+            }
+        }
+    }
+
+    /// Leaves out the error.
+    pub fn message(&self) -> String {
+        let mut message = format!("Brought back {}.", plural(self.added, "job"));
+        if self.added == 1 {
+            message += &format!(" {}", self.last_message);
+        } else {
+            if self.replaced > 0 {
+                message += &format!(" Replaced {} with the same key.", plural(self.replaced, "other job"));
+            }
+            message.extend(self.notes.iter().map(|note| format!(" {}", visible_sentence(note))));
+        }
+        if self.left_out > 0 {
+            message += &format!(" The preview left out {}.", plural(self.left_out, "job"));
+        }
+        if let Some(reason) = &self.reason {
+            message += &format!(" Skipped {}. {reason}", plural(self.skipped, "job"));
+        }
+        message
+    }
+}

@@ -1,0 +1,70 @@
+"""Each job exists once after an undo, even if the server has lost confirmed writes, as in a failover."""
+from conformance.drivers import TOKEN
+from conformance.test_saved_jobs import copies, in_queue, on, run, undo
+from kit.assertions import contains
+from kit.proxy import Relay
+
+
+def snapshot(t):
+    """Returns a function that rolls Redis back to its current state."""
+    for key in t.server.redis("KEYS", "*"):
+        t.server.redis("COPY", key, key, "DB", 1)
+    return lambda: t.server.redis("SWAPDB", 0, 1)
+
+
+def remove_all(t):
+    return run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr
+
+
+def waiting(t):
+    return sorted(t.server.data("q", job)["v"] for job in t.server.redis("LRANGE", "bull:q:wait", 0, -1))
+
+
+@on("bullmq", "bull")
+def test_an_undo_skips_the_jobs_whose_removal_was_rolled_back(t):
+    for v, options in enumerate([{}, {"key": "k"}, {"jobId": "custom"}]):
+        t.server.add("q", {"v": v}, **options)
+    roll_back = snapshot(t)
+    lost = t.server.add("q", {"v": 3})
+    output = remove_all(t)
+    roll_back()
+    assert t.server.add("q", {"v": 4}) == lost
+    assert [row["id"] for row in undo(output)] == [lost]
+    assert undo(output.rstrip() + " --again", code=3) == []
+    assert waiting(t) == [0, 1, 2, 3, 4]
+
+
+@on("bullmq", "bull")
+def test_again_adds_only_the_jobs_that_a_rollback_has_lost(t):
+    jobs = [t.server.add("q", {"v": v}) for v in range(3)]
+    output = remove_all(t)
+    run(*in_queue(t, "replay", "--removed", jobs[0], "--yes"))
+    roll_back = snapshot(t)
+    first_lost = undo(output)[0]["job"]
+    roll_back()
+    assert t.server.add("q", {"v": 3}) == first_lost
+    repeat = in_queue(t, "replay", "--change", copies(t.address)[0]["saved"]["change"], "--yes")
+    contains(run(*repeat, code=3).stderr, "2 jobs, such as", "failover", "pass --again")
+    run(*repeat, "--again")
+    assert waiting(t) == [0, 1, 2, 3]
+
+
+@on("bunqueue", "onceover")
+def test_again_adds_only_the_jobs_that_a_broker_lacks(t):
+    jobs = [t.server.add("q", {"v": v}) for v in range(3)]
+    output = remove_all(t)
+    assert t.server.wire.call("Cancel", id=undo(output)[1]["job"])["ok"]
+    assert [row["id"] for row in undo(output.rstrip() + " --again")] == [jobs[1]]
+
+
+@on("onceover")
+def test_an_undo_skips_a_job_whose_removal_a_broker_has_lost(t):
+    kept, removed = (t.server.add("q", {"v": v}) for v in range(2))
+
+    def lose_removal(command, forward):
+        return {"ok": True} if (command["cmd"], command.get("id")) == ("Cancel", kept) else forward(command)
+
+    with Relay(t.server.port, lose_removal) as relay:
+        output = run("remove", relay.url, "--queue", "q", "--all", "--state", "waiting", "--yes", AUTH_TOKENS=TOKEN).stderr
+        contains(output, "Saved a copy of 2 jobs")
+        assert [row["id"] for row in undo(output)] == [removed]
