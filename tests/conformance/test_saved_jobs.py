@@ -492,3 +492,4 @@ def test_a_result_counts_the_jobs_that_cannot_come_back(t):
     output = run(*in_queue(t, "clean", "--state", "failed", "--yes")).stderr
     contains(output, "Saved a copy of 2 jobs. Of those, 1 belonged to")
     assert [row["id"] for row in undo(output, code=3)] == [plain]
+    assert rows("activity")[0]["outcome"] == "partial"

@@ -11,6 +11,7 @@ use onceover_broker::common::config::data_file;
 use onceover_broker::signals::{Signals, StopSignal};
 use onceover_connect::ServerUrl;
 use onceover_terminal as terminal;
+use onceover_views::text::plural;
 use std::io;
 use std::sync::{Arc, OnceLock};
 use tokio::sync::mpsc;
@@ -27,6 +28,8 @@ pub struct Recorder {
     signal: OnceLock<StopSignal>,
     /// Why the command refused its change without sending it.
     refusal: OnceLock<String>,
+    /// The selected jobs that were not brought back.
+    omitted: OnceLock<u64>,
     _running: RunningChange,
 }
 
@@ -71,6 +74,7 @@ impl Recorder {
             interrupt_watcher,
             signal: OnceLock::new(),
             refusal: OnceLock::new(),
+            omitted: OnceLock::new(),
             _running: RunningChange::start(),
         }
     }
@@ -130,13 +134,21 @@ impl Recorder {
         self.refusal.get_or_init(|| reason.to_owned());
     }
 
+    pub fn record_omitted(&self, jobs: u64) {
+        self.omitted.get_or_init(|| jobs);
+    }
+
     pub fn refuse_as_read_only(&self) {
         self.recording.finish(Ending::new(Outcome::ReadOnly));
     }
 
     /// Records the outcome. A command that was declined, or had nothing to do, leaves no entry.
     pub fn finish(&self, completion: Completion) {
-        let tally = self.counter.tally();
+        let mut tally = self.counter.tally();
+        if let Some(jobs @ 1..) = self.omitted.get() {
+            let message = format!("{} could not be brought back.", plural(*jobs, "job"));
+            tally.error.get_or_insert(Error::new(ErrorKind::Forbidden, message));
+        }
         self.recording.resolve_queue(|_| tally.queue.as_ref().map(QueueName::short));
         let refusal = tally.refusal.as_ref().or(self.refusal.get()).map_or(CHANGED, String::as_str);
         let error = match completion {

@@ -136,6 +136,7 @@ pub async fn bring_back(
     }
     let print = |job: &Job, report: &AddReport| print_add(args.json, job, report);
     let sent = with_progress(archive, plan.total(), plan.apply(&copies, &print)).await;
+    recorder.inspect(|recorder| recorder.record_omitted(sent.omitted()));
     note(sent.message());
     if let Some(error) = &sent.error
         && recorder.and_then(Recorder::interrupted_by).is_some()
@@ -146,7 +147,8 @@ pub async fn bring_back(
         }
         return Ok(CHANGED);
     }
-    sent.error.map_or(Ok(if sent.left_out + sent.skipped > 0 || sent.is_partial { CHANGED } else { 0 }), Err)
+    let code = if sent.omitted() > 0 || sent.is_partial { CHANGED } else { 0 };
+    sent.error.map_or(Ok(code), Err)
 }
 
 fn print_add(json: bool, job: &Job, report: &AddReport) {

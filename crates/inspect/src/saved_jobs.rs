@@ -249,7 +249,8 @@ impl<'a> SavedSource<'a> {
         };
         let is_unconfirmed = progress.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Unconfirmed);
         let queue = queues.first().filter(|_| queues.len() == 1).map(QueueName::short);
-        let mut ending = Ending { queue, ..Ending::of_items(progress.added, !result.ok, is_unconfirmed) };
+        let mut ending =
+            Ending { queue, ..Ending::of_items(progress.added, !result.ok || progress.omitted() > 0, is_unconfirmed) };
         if let Some(error) = progress.error.filter(|error| error.kind == ErrorKind::Interrupted) {
             ending = Ending { is_detail_safe: true, ..ending.because(error) };
         }

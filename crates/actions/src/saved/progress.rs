@@ -47,6 +47,11 @@ impl Progress {
         }
     }
 
+    /// Counts the selected jobs that are not back, unless an error has stopped the change first.
+    pub fn omitted(&self) -> u64 {
+        self.left_out + self.skipped
+    }
+
     /// Leaves out the error.
     pub fn message(&self) -> String {
         let mut message = format!("Brought back {}.", plural(self.added, "job"));

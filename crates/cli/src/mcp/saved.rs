@@ -28,6 +28,7 @@ impl McpServer {
             ));
         }
         let sent = plan.apply(&copies, &|_, _| {}).await;
+        self.recorder.as_deref().inspect(|recorder| recorder.record_omitted(sent.omitted()));
         match &sent.error {
             Some(error) => Err(self.with_receipt(format!("{} {error}", sent.message()))),
             None if sent.added == 0 || sent.is_partial => Err(self.with_receipt(sent.message())),
