@@ -92,7 +92,7 @@
 
   function runWithProgress(send: Perform, isClosed: () => boolean): Promise<unknown> {
     return run(async (request, silent) => {
-      const change = request.plan ? new RunningChange(request.plan, target, isClosed) : undefined;
+      const change = request.plan ? new RunningChange(heading, request.plan, target, isClosed) : undefined;
       running = change;
       const result = await send(request, silent);
       change?.end();
@@ -136,7 +136,8 @@
     {#if !permission}<AllowNote />{/if}
     {#if !live.connected}<p class="warn" role="status">The server is not connected.</p>{/if}
     {#if isLate}<p class="warn gap" role="status">
-        Waiting for the server. Closing this dialog does not cancel the change. {running?.status}
+        Waiting for the server. Closing this dialog does not cancel the change.
+        {#if running}<br />{running.status}&nbsp;{/if}
       </p>{/if}
   </div>
   <form

@@ -27,14 +27,17 @@ export function perform(
 }
 
 async function sendAndShow(request: ActionRequest, silent: Silent, target: Target): Promise<ActionResult | null> {
+  const origin = toasts.dialogs;
+  // Inside another confirmation, the result of a slow change would look like that dialog's own.
+  const report = (add: () => void) => (request.plan ? toasts.showFrom(origin, add) : add());
   try {
     const isLocal = request.type === 'replayLocally' || request.type === 'eraseSavedJobs';
     if (!isLocal && !(await mayChange(target))) return null;
     const result = await actUnchecked(request, target);
-    if (silent !== true && silent !== (result.ok ? 'ok' : result.code)) show(result, target);
+    if (silent !== true && silent !== (result.ok ? 'ok' : result.code)) report(() => show(result, target));
     return result;
   } catch (reason) {
-    toasts.error(reason instanceof Error ? reason.message : String(reason));
+    report(() => toasts.error(reason instanceof Error ? reason.message : String(reason)));
     return null;
   }
 }

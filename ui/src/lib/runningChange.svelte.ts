@@ -12,6 +12,7 @@ export class RunningChange {
   private readonly timer = setInterval(() => void this.poll(), POLL_MS);
 
   constructor(
+    private readonly title: string,
     private readonly plan: string,
     private readonly target: Target,
     private readonly isDialogClosed: () => boolean,
@@ -41,7 +42,7 @@ export class RunningChange {
   }
 
   private toastText(): string {
-    return `The change is still running. ${this.status}`;
+    return `Still running: ${this.title.replace(/\?$/, '')}. ${this.status}`;
   }
 
   /** Repeats the request to stop, because the first one can overtake the change. */

@@ -22,6 +22,8 @@ export interface Toast {
   undo: boolean;
   /** The server that the toast is about, if any. */
   target: Target | undefined;
+  /** Whether it waits for the open dialogs to close, because it does not concern them. */
+  isDeferred?: boolean;
 }
 
 type Message = Pick<Toast, 'kind' | 'text' | 'offer' | 'stayMs' | 'undo' | 'target'>;
@@ -45,6 +47,7 @@ class Toasts {
   held = $state<number | null>(null);
   /** The open modal dialogs, with the topmost last. */
   dialogs = $state.raw<DialogMessages[]>([]);
+  private isDeferring = false;
   private nextId = 1;
   private timer: ReturnType<typeof setInterval> | undefined;
 
@@ -73,6 +76,13 @@ class Toasts {
       { id, kind: 'running', text, offer, target, count: 1, stayMs: 0, leftMs: 0, undo: false },
     ];
     return id;
+  }
+
+  /** Runs `show` for the result of a request that was sent while the dialogs `origin` were open. A later dialog does not get it. */
+  showFrom(origin: DialogMessages[], show: () => void): void {
+    this.isDeferring = this.dialogs.some((dialog) => !origin.includes(dialog));
+    show();
+    this.isDeferring = false;
   }
 
   setText(id: number, text: string): void {
@@ -126,7 +136,7 @@ class Toasts {
 
   private place(toast: Message): void {
     const dialog = this.dialogs.at(-1);
-    if (dialog) {
+    if (dialog && !this.isDeferring) {
       const kept = dialog.list.filter(({ kind, undo }) => undo || kind !== toast.kind);
       dialog.list = [...kept, { ...toast, at: performance.now() }];
       return;
@@ -138,7 +148,7 @@ class Toasts {
       same.leftMs = same.stayMs;
       same.offer = toast.offer;
     } else {
-      const entry = { ...toast, id: this.nextId++, count: 1, leftMs: toast.stayMs };
+      const entry = { ...toast, id: this.nextId++, count: 1, leftMs: toast.stayMs, isDeferred: this.isDeferring };
       const all = [...this.list, entry];
       this.list = all.filter((t, index) => t.kind === 'running' || index >= all.length - SHOWN_MAX);
     }
@@ -147,6 +157,7 @@ class Toasts {
 
   private step(): void {
     for (const toast of this.list) {
+      if (toast.isDeferred && this.dialogs.length > 0) continue;
       if (toast.stayMs > 0 && toast.id !== this.held) toast.leftMs -= STEP_MS;
     }
     if (this.list.some((t) => t.stayMs > 0 && t.leftMs <= 0)) {

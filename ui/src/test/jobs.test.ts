@@ -3,6 +3,8 @@ import { cleanup, render, screen, waitFor, within } from '@testing-library/svelt
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import { live } from '../lib/live.svelte';
+import { eraseCopies } from '../lib/savedJobs';
+import { toasts } from '../lib/toasts.svelte';
 import { FakeHost } from './fakeHost';
 import { NOW, done, jobDetail, jobId, jobRow, jobsPage, jobsPreview } from './fixtures';
 import { setupUser } from './user';
@@ -161,4 +163,20 @@ it.each(['dialog', 'toast'])('a slow removal can be stopped from its %s', async 
   await screen.findByText(/Stopping after the current step/);
   finish();
   await waitFor(() => expect(screen.queryByText(/Stopping/)).toBeNull());
+});
+
+it('the result of a slow removal waits until a later dialog has closed', async () => {
+  let finish = () => {};
+  host.handlers.bulkJobs = () => new Promise((resolve) => (finish = () => resolve(done('Removed 7 jobs.')))) as never;
+  const user = await confirmRemoval();
+  await user.click(screen.getByTestId('jobs.bulk.dialog.cancel'));
+  await screen.findByText(/Still running: Remove 1 job/);
+  eraseCopies(null, null);
+  const cancel = await screen.findByTestId('saved.erase.cancel');
+  const before = toasts.shown;
+  finish();
+  await waitFor(() => expect(toasts.shown).toBe(before + 1));
+  expect(screen.queryByText('Removed 7 jobs.')).toBeNull();
+  await user.click(cancel);
+  await screen.findByText('Removed 7 jobs.');
 });
