@@ -1,6 +1,6 @@
 """Each job exists once after an undo, even if the server has lost confirmed writes, as in a failover."""
 from conformance.drivers import TOKEN
-from conformance.test_saved_jobs import copies, in_queue, on, run, undo
+from conformance.test_saved_jobs import copies, in_queue, on, rows, run, undo
 from kit.assertions import contains
 from kit.proxy import Relay
 
@@ -44,7 +44,7 @@ def test_again_adds_only_the_jobs_that_a_rollback_has_lost(t):
     roll_back()
     assert t.server.add("q", {"v": 3}) == first_lost
     repeat = in_queue(t, "replay", "--change", copies(t.address)[0]["saved"]["change"], "--yes")
-    contains(run(*repeat, code=3).stderr, "2 jobs, such as", "failover", "pass --again")
+    contains(run(*repeat, code=3).stderr, "2 jobs, such as", "may have run", "--again")
     run(*repeat, "--again")
     assert waiting(t) == [0, 1, 2, 3]
 
@@ -68,3 +68,29 @@ def test_an_undo_skips_a_job_whose_removal_a_broker_has_lost(t):
         output = run("remove", relay.url, "--queue", "q", "--all", "--state", "waiting", "--yes", AUTH_TOKENS=TOKEN).stderr
         contains(output, "Saved a copy of 2 jobs")
         assert [row["id"] for row in undo(output)] == [removed]
+
+
+@on("bullmq")
+def test_another_job_with_the_same_id_and_timestamp_is_not_called_the_original(t):
+    job = t.server.add("q", {"v": 0}, timestamp=1_700_000_000_000)
+    output = remove_all(t)
+    t.server.redis("FLUSHDB")
+    assert t.server.add("q", {"v": 1}, timestamp=1_700_000_000_000) == job
+    contains(run(*in_queue(t, "replay", "--removed", job, "--yes"), code=3).stderr, "If it is a different job", "--again")
+    undo(output.rstrip() + " --again")
+    assert waiting(t) == [0, 1]
+
+
+def test_the_ui_and_commands_share_their_copies_after_a_restore(broker, tmp_path):
+    address = f"bunqueue://127.0.0.1:{broker.port}"
+    env = broker.activity_env
+    run("backup", tmp_path / "empty.db", "--data", broker.data, **env)
+    with broker.connect() as wire:
+        jobs = [wire.call("PUSH", queue="q", data={"v": v})["id"] for v in range(2)]
+    change = broker.rpc({"type": "removeJob", "id": jobs[0]})["savedChange"]
+    run("remove", address, "--queue", "q", jobs[1], "--yes", **env)
+    run("restore", tmp_path / "empty.db", "--data", broker.data, **env)
+    assert {row["id"] for row in broker.rpc({"type": "jobs", "removed": "only", "limit": 5})["rows"]} == set(jobs)
+    assert {row["id"]: row["saved"]["isSameServer"] for row in rows("jobs", address, "--removed", **env)} == dict.fromkeys(jobs, False)
+    done = run("replay", address, "--queue", "q", "--change", change, "--yes", "--same-server", **env)
+    contains(done.stderr, "lost recent writes", "Brought back 1 job")

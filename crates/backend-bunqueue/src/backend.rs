@@ -265,7 +265,7 @@ impl Backend for BrokerBackend {
 impl Writer for BrokerBackend {
     fn server_ids(&self) -> Vec<String> {
         match self.client.server_identity() {
-            Identity::Reported(id) => vec![id.clone()],
+            Identity::Reported(ids) => ids.clone(),
             Identity::StartedAt(range) => vec![format!("{}..{}", range.start(), range.end())],
             Identity::Unknown => Vec::new(),
         }

@@ -1,6 +1,6 @@
 //! Checks that a new socket leads to the broker that the connection first reached.
 
-use onceover_backend::{Error, IdentityCheck};
+use onceover_backend::{Error, IdentityCheck, broker_ids};
 use serde_json::Value;
 use std::ops::RangeInclusive;
 use std::sync::{Arc, OnceLock};
@@ -9,8 +9,8 @@ use std::time::Duration;
 /// How a broker is recognized.
 #[derive(Clone, Debug)]
 pub enum Identity {
-    /// Onceover's `serverId`, which stays the same across restarts.
-    Reported(String),
+    /// Onceover's [`broker_ids`]. The first is its `serverId`, which stays the same across restarts.
+    Reported(Vec<String>),
     /// The time at which the process started, in milliseconds on its own clock.
     StartedAt(RangeInclusive<i64>),
     Unknown,
@@ -19,7 +19,9 @@ pub enum Identity {
 impl Identity {
     /// Returns the identity that the response to `Stats` states, if it does.
     pub(crate) fn reported(stats: &Value) -> Option<Identity> {
-        stats["stats"]["serverId"].as_str().map(|id| Identity::Reported(id.to_owned()))
+        stats["stats"]["serverId"]
+            .as_str()
+            .map(|id| Identity::Reported(broker_ids(id, stats["stats"]["locationId"].as_str())))
     }
 
     /// Calculates the start time from the responses to `Stats` and a following `Ping`, which together took `elapsed`.
@@ -35,7 +37,7 @@ impl Identity {
     /// Returns whether both are known to identify the same broker.
     pub fn matches(&self, other: &Identity) -> bool {
         match (self, other) {
-            (Identity::Reported(own), Identity::Reported(other)) => own == other,
+            (Identity::Reported(own), Identity::Reported(other)) => own.first() == other.first(),
             (Identity::StartedAt(own), Identity::StartedAt(other)) => {
                 own.start() <= other.end() && other.start() <= own.end()
             }

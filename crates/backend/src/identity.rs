@@ -3,6 +3,16 @@
 use crate::{Error, ErrorKind};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+/// Starts a server ID that only identifies where a broker keeps its database. That database may have been replaced.
+pub const LOCATION_PREFIX: &str = "location:";
+
+/// Returns the [server IDs](crate::Guarded::server_ids) of an Onceover broker.
+pub fn broker_ids(server_id: &str, location_id: Option<&str>) -> Vec<String> {
+    let mut ids = vec![server_id.to_owned()];
+    ids.extend(location_id.map(|id| format!("{LOCATION_PREFIX}{id}")));
+    ids
+}
+
 /// What a backend has learned from its reconnects. It compares the server's identity before it sends anything on a new socket.
 #[derive(Debug, Default)]
 pub struct IdentityCheck {

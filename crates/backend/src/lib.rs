@@ -95,7 +95,7 @@ pub use flow_replay::{BatchMember, NOT_SENT_TOGETHER, ReplayFlow, random_uuid};
 pub use flows::{FLOW_JOBS_MAX, RemoveFlow};
 pub use former_owner::FormerOwner;
 pub use guarded::{Guarded, WriteAccess};
-pub use identity::IdentityCheck;
+pub use identity::{IdentityCheck, LOCATION_PREFIX, broker_ids};
 pub use intent::Intent;
 pub use job::{
     Job, JobChange, JobDetail, JobField, JobOrder, JobOrigin, JobSearch, JobState, JobsQuery, ListedOptions, RowLinks,

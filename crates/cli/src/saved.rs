@@ -108,16 +108,13 @@ pub async fn bring_back(
         terminal::warn(&warning);
     }
     if plan.total() == 0 {
-        let reason =
-            if plan.are_all_back() { "The jobs were already brought back.".to_owned() } else { plan.summary() };
+        let reason = if plan.already_back > 0 && plan.left_out() == 0 {
+            "The jobs had already come back.".to_owned()
+        } else {
+            plan.summary()
+        };
         recorder.inspect(|recorder| recorder.explain_refusal(&reason));
-        if plan.can_repeat {
-            note(if args.id.is_some() {
-                "To add the job a second time, pass --again."
-            } else {
-                "To add the jobs that the server no longer has, pass --again."
-            });
-        } else if plan.left_out() == 0
+        if plan.already_back + plan.left_out() == 0
             && let Some(id) = &args.id
             && let Some(seq) = adds::newest_creator(server, queue, id).await
         {

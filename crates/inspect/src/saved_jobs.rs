@@ -10,7 +10,7 @@ use onceover_actions::ui::{self, Applied, RowSource};
 use onceover_activity::Ending;
 use onceover_activity::saved::{Archive, SavedJob, SavedJobs, Selection, ServerKey};
 use onceover_backend::{
-    AddJob, Backend, BoxFuture, Capability, ErrorKind, Guarded, Plan, QueueName, QueueSystem, WriteAccess,
+    AddJob, Backend, BoxFuture, Capability, ErrorKind, Guarded, Plan, QueueName, QueueSystem, WriteAccess, broker_ids,
 };
 use onceover_backend_view::Connection;
 use onceover_broker::BrokerStatus;
@@ -77,8 +77,8 @@ impl Inspector {
             // A reset leaves nothing of an ephemeral broker's jobs.
             return Ok(ServerKey { address: broker.data_id(), database: 0, ids: vec![broker.data_id()] });
         }
-        let id = read_core(broker, |core| core.server_id()).await?;
-        Ok(ServerKey { address: self.logged_server().address, database: 0, ids: vec![id] })
+        let ids = read_core(broker, |core| broker_ids(&core.server_id(), core.location_id().as_deref())).await?;
+        Ok(ServerKey { address: self.logged_server().address, database: 0, ids })
     }
 
     /// Erases the copies of the local broker's jobs, including those that a command has removed through a `redis://` address.

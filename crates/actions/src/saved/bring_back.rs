@@ -1,6 +1,7 @@
 //! Adds saved jobs again, each with an ordinary add plan. Payloads stay in the file until they are sent.
 
 use super::presence::{self, Presence};
+use super::repetition::Repetition;
 use super::{Copies, Progress, storage, text};
 use crate::ActionError;
 use crate::adds::{self, AddReport, Warnings};
@@ -19,10 +20,6 @@ use onceover_views::text::decision::predicted_sentences;
 use onceover_views::text::words::{code, count, plural};
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-const REPLAYED: &str = "replayed";
-const SENT: &str = "sent";
-const PRESENT: &str = "present";
-const ROLLED_BACK: &str = "rolled back";
 const SAMPLE_BYTES_MAX: usize = 1_000;
 const RESTORED: &str = "Payloads, options, order and due times are kept. Generated IDs, past attempts, errors, progress and logs are \
     not restored, and the jobs join the queue as new adds, so `lifo` and priorities apply again.";
@@ -30,11 +27,8 @@ const KEY_WAS_FREE: &str =
     "The job's key or ID may have been free since the removal, so a later add may already have done the work.";
 const MAY_BE_OLDER: &str =
     "If another client edited the job or reused its ID during the removal, the copy has the earlier version.";
-const CHECK_QUEUE: &str =
-    "If it is not in the queue and has not run, bring back only that job (`--removed ID --again`).";
-const STILL_EXISTS: &str = "The server has the original job again, for example after a failover or a restart.";
-const NOT_FOUND: &str =
-    "No job has that ID and payload now. It may have run, or been edited, removed, or lost in a failover or restart.";
+const MAY_BE_ROLLED_BACK: &str =
+    "If the server has lost recent writes, the job may have returned to its queue, and its work may run twice.";
 const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free, or remove the other job first.";
 const SAME_KEY: &str = "The copy is kept. Bring it back on its own (`--removed ID`) once the key is free.";
 
@@ -47,8 +41,8 @@ pub struct BringBack {
     pub queues: BTreeSet<QueueName>,
     /// Whether the copies may come from another server.
     pub is_unverified: bool,
-    /// Whether a job was left out that `repeats` would include.
-    pub can_repeat: bool,
+    /// The skipped jobs that are known to have come back.
+    pub already_back: u64,
     repeats: bool,
     /// Whether the user has selected one job, and not a whole change.
     is_single: bool,
@@ -80,7 +74,8 @@ impl Remarks {
 
     fn sentences(&self, prefix: &str) -> Vec<String> {
         let describe = |(jobs, id, text): &(u64, String, String)| match jobs {
-            1 => format!("{prefix}Job {id}: {text}"),
+            1 if prefix.is_empty() => format!("Job {id}: {text}"),
+            1 => format!("{prefix}job {id}: {text}"),
             _ => format!("{prefix}{} jobs, such as job {id}: {text}", count(*jobs)),
         };
         self.0.values().map(describe).collect()
@@ -127,25 +122,6 @@ impl QueueFacts {
 /// Links a request to its original add, so that a recovery does not send that one too.
 fn linked(request: AddRequest, seq: Option<u64>) -> AddRequest {
     AddRequest { seq, status: seq.map(|_| Box::default()), ..request }
-}
-
-/// Says why an add could repeat a job's work, with the kind of that remark. `logged_replay` comes from a broker's add log.
-fn repetition(
-    saved: &SavedJob,
-    presence: Option<&Presence>,
-    logged_replay: Option<u64>,
-) -> Option<(&'static str, String)> {
-    if matches!(presence, Some(Presence::Original)) {
-        return Some((ROLLED_BACK, STILL_EXISTS.to_owned()));
-    }
-    let reason =
-        text::replayed(saved).or(logged_replay.map(|seq| format!("Add #{seq} has already replayed the job.")))?;
-    Some(match (presence, &saved.replayed_as) {
-        (Some(Presence::BroughtBack), _) => (PRESENT, reason),
-        (None, Some(_)) => (REPLAYED, format!("{reason} {NOT_FOUND}")),
-        (_, None) if logged_replay.is_none() => (SENT, reason),
-        _ => (REPLAYED, reason),
-    })
 }
 
 fn creates_work(plan: &AddJob) -> bool {
@@ -224,22 +200,17 @@ impl BringBack {
             }
             other => other.and_then(|(.., status)| status.clone()),
         };
-        let repetition = repetition(saved, presence, status.and_then(|status| status.replay));
-        if let Some((kind, reason)) = &repetition {
-            let is_repeatable = self.is_single || ![PRESENT, ROLLED_BACK].contains(kind);
-            if !(self.repeats && is_repeatable) {
-                self.can_repeat |= is_repeatable;
-                self.skipped.add(
-                    kind,
-                    saved,
-                    if *kind == SENT { format!("{reason} {CHECK_QUEUE}") } else { reason.clone() },
-                );
-                return Ok(());
-            }
-        }
         let mut step =
             Step { number: saved.number, replays: saved.replays, losses: Vec::new(), seq: creator.map(|add| add.1) };
         let request = linked(backend.request_of_copy(&saved.copy, facts.now)?, step.seq);
+        let repetition = Repetition::find(saved, &request, presence, status.and_then(|status| status.replay));
+        if let Some(repetition) = &repetition
+            && !(self.repeats && (self.is_single || !repetition.is_on_server()))
+        {
+            self.already_back += u64::from(repetition.is_certain());
+            self.skipped.add(repetition.name(), saved, repetition.with_advice(self.is_single));
+            return Ok(());
+        }
         let can_be_duplicate = job.key.is_some() || request.job.id.is_some();
         if can_be_duplicate || !facts.accepts_adds {
             let plan = backend.plan_request(&request, &AddEdits::default()).await?;
@@ -253,22 +224,22 @@ impl BringBack {
             (can_be_duplicate, KEY_WAS_FREE),
             (!saved.is_confirmed, text::UNCONFIRMED),
             (!saved.is_confirmed && backend.system() == System::Bunqueue, MAY_BE_OLDER),
-            (!saved.is_verified, text::UNVERIFIED),
             (job.state == JobState::Active, was_running),
+            (job.state == JobState::Failed, "A failed job comes back as a waiting job, and runs again."),
         ];
         for (_, doubt) in doubts.into_iter().filter(|(applies, _)| *applies) {
             self.warnings.add(doubt, saved, doubt);
         }
-        if job.state == JobState::Failed {
-            self.warnings.add("failed", saved, "A failed job comes back as a waiting job, and runs again.");
-        }
-        if let Some((kind, reason)) = repetition {
-            self.warnings.add(kind, saved, reason + " Its work may run twice.");
+        if let Some(repetition) = repetition {
+            self.warnings.add(repetition.name(), saved, repetition.reason + " Its work may run twice.");
         }
         if let Some(Presence::Unknown(cause)) = presence {
             self.warnings.add("unread", saved, format!("Cannot check whether the server already has the job. {cause}"));
         }
-        self.is_unverified |= !saved.is_verified;
+        if !saved.is_verified {
+            self.is_unverified = true;
+            self.warnings.add(text::UNVERIFIED, saved, format!("{} {MAY_BE_ROLLED_BACK}", text::UNVERIFIED));
+        }
         if self.sample.len() < SAMPLE_ROWS {
             self.sample.push(Job { removed_at: None, ..job.clone().truncated(SAMPLE_BYTES_MAX) });
         }
@@ -332,20 +303,11 @@ impl BringBack {
 
     /// Counts the skipped jobs, except those that are known to be back already.
     pub fn left_out(&self) -> u64 {
-        self.skipped
-            .0
-            .iter()
-            .filter(|(kind, _)| ![REPLAYED, PRESENT, ROLLED_BACK].contains(kind))
-            .map(|(_, (jobs, ..))| jobs)
-            .sum()
-    }
-
-    pub fn are_all_back(&self) -> bool {
-        self.total() + self.left_out() == 0 && !self.skipped.0.is_empty()
+        self.skipped.0.values().map(|(jobs, ..)| jobs).sum::<u64>() - self.already_back
     }
 
     pub fn warnings(&self) -> Vec<String> {
-        [self.skipped.sentences("Skipped: "), self.warnings.sentences("")].concat()
+        [self.skipped.sentences("Skipped "), self.warnings.sentences("")].concat()
     }
 
     /// Identifies the adds and what they delete.
@@ -360,7 +322,7 @@ impl BringBack {
         on_added: &'a (dyn Fn(&Job, &AddReport) + Sync),
     ) -> BoxFuture<'a, Progress> {
         Box::pin(async move {
-            let mut progress = Progress::new(self.left_out());
+            let mut progress = Progress::new(self.total(), self.left_out());
             for steps in self.steps.chunks(BATCH_SIZE) {
                 progress.error = in_batch(send_batch(copies, steps, &mut progress, on_added)).await.err();
                 if progress.error.is_some() {

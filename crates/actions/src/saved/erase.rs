@@ -16,8 +16,8 @@ pub struct Erasure {
 }
 
 impl Erasure {
-    /// Keeps the listed copies that only a start time links to this server, unless the user has named their change. Also keeps
-    /// every copy that is saved later.
+    /// Keeps the listed copies that only a start time or a location links to this server, unless the user has named their change.
+    /// Also keeps every copy that is saved later.
     pub fn plan(archive: &Archive, mut selection: Selection) -> Result<Erasure> {
         let count = |selection: &Selection| archive.count(selection).map_err(storage);
         selection.number_max = Some(archive.last_number().map_err(storage)?);

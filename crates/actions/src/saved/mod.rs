@@ -5,6 +5,7 @@ mod erase;
 mod local;
 mod presence;
 mod progress;
+mod repetition;
 pub mod text;
 
 pub use bring_back::BringBack;

@@ -9,6 +9,8 @@ use std::collections::{BTreeMap, HashMap};
 pub(super) enum Presence {
     /// The removed job itself exists.
     Original,
+    /// A job has its ID and creation time, but another payload. A program can set the creation time itself.
+    Similar,
     /// The job that brought it back exists, with the same payload.
     BroughtBack,
     /// A job has one of their IDs, but cannot be read for this reason.
@@ -73,9 +75,10 @@ fn compare(wanted: &Job, read: CopyRead, meaning: Presence) -> Result<Option<Pre
         Err(error) => return Ok(Some(Presence::Unknown(error.message))),
     };
     // Another job can have reused the ID.
-    let is_match = match meaning {
-        Presence::Original => current.is_of(wanted),
-        _ => current.job.name == wanted.name && current.job.may_have_data_of(wanted),
-    };
-    Ok(is_match.then_some(meaning))
+    let has_same_work = current.job.name == wanted.name && current.job.may_have_data_of(wanted);
+    Ok(match meaning {
+        Presence::Original if !current.is_of(wanted) => None,
+        Presence::Original if !has_same_work => Some(Presence::Similar),
+        _ => has_same_work.then_some(meaning),
+    })
 }

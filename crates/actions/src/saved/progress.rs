@@ -8,6 +8,7 @@ use onceover_views::text::words::{plural, visible_sentence};
 /// The result of bringing jobs back.
 #[derive(Default)]
 pub struct Progress {
+    planned: u64,
     pub added: u64,
     /// The planned jobs that were not added.
     pub skipped: u64,
@@ -26,8 +27,8 @@ pub struct Progress {
 }
 
 impl Progress {
-    pub(super) fn new(left_out: u64) -> Progress {
-        Progress { left_out, ..Progress::default() }
+    pub(super) fn new(planned: u64, left_out: u64) -> Progress {
+        Progress { planned, left_out, ..Progress::default() }
     }
 
     pub(super) fn skip(&mut self, reason: String) {
@@ -67,7 +68,11 @@ impl Progress {
             message += &format!(" The preview left out {}.", plural(self.left_out, "job"));
         }
         if let Some(reason) = &self.reason {
-            message += &format!(" Skipped {}. {reason}", plural(self.skipped, "job"));
+            let label = if self.skipped > 1 { "First reason: " } else { "" };
+            message += &format!(" Skipped {}. {label}{reason}", plural(self.skipped, "job"));
+        }
+        if self.error.is_some() {
+            message += &format!(" Stopped with {} left.", plural(self.planned - self.added - self.skipped, "job"));
         }
         message
     }

@@ -1,5 +1,7 @@
 //! Decides which server a copy belongs to.
 
+use onceover_backend::LOCATION_PREFIX;
+
 /// Identifies a server and database. Neither part is enough: a restart changes most IDs, and a server can have several addresses.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ServerKey {
@@ -22,10 +24,11 @@ impl ServerKey {
             let is_same_start = own.0 <= other.1 && other.0 <= own.1;
             return (is_same_address || is_same_start).then_some(is_same_address && is_same_start);
         }
-        if self.ids.iter().any(|id| other.ids.contains(id)) {
+        let shared: Vec<&String> = self.ids.iter().filter(|id| other.ids.contains(id)).collect();
+        if shared.iter().any(|id| !id.starts_with(LOCATION_PREFIX)) {
             return Some(true);
         }
-        is_same_address.then_some(false)
+        (is_same_address || !shared.is_empty()).then_some(false)
     }
 
     fn start_time(&self) -> Option<(i64, i64)> {

@@ -67,6 +67,7 @@ fn short_stats(core: &CoreView<'_>) -> Value {
         "pushPerSec": metrics.pushed.per_second(core.now),
         "pullPerSec": metrics.pulled.per_second(core.now),
         "serverId": server_id(core),
+        "locationId": core.location_id(),
     })
 }
 
@@ -75,6 +76,14 @@ impl CoreView<'_> {
     #[must_use]
     pub fn server_id(&self) -> String {
         server_id(self)
+    }
+
+    /// Identifies the database's path by its folder's creation time, so that the ID survives a restore or a reset.
+    #[must_use]
+    pub fn location_id(&self) -> Option<String> {
+        let file = self.storage.file()?.canonicalize().ok()?;
+        let created = file.parent()?.metadata().ok()?.created().ok()?;
+        Some(format!("{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one((file, created))))
     }
 }
 

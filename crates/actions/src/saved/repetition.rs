@@ -1,0 +1,85 @@
+//! Decides whether bringing a job back could repeat its work, and says what the user can do.
+
+use super::presence::Presence;
+use super::text;
+use onceover_activity::saved::SavedJob;
+use onceover_backend::AddRequest;
+
+const ORIGINAL: &str = "The server has a job with this ID, creation time and payload. A failover or a restart may have undone the removal.";
+const SIMILAR: &str =
+    "The server has a job with this ID and creation time, but another name or payload. It may be the same job, edited.";
+
+#[derive(Clone, Copy, strum::IntoStaticStr)]
+enum Kind {
+    /// See [`Presence::Original`].
+    Original,
+    /// See [`Presence::Similar`].
+    Similar,
+    /// See [`Presence::BroughtBack`].
+    BroughtBack,
+    /// The job was brought back, but was not found. Usually it has run.
+    Missing,
+    /// The job was brought back, and its fate is unknown.
+    Replayed,
+    /// An add was sent, but not confirmed.
+    Sent,
+}
+
+pub(super) struct Repetition {
+    kind: Kind,
+    pub reason: String,
+}
+
+impl Repetition {
+    /// `logged_replay` is the add that has replayed the job according to a broker's add log.
+    pub fn find(
+        saved: &SavedJob,
+        request: &AddRequest,
+        presence: Option<&Presence>,
+        logged_replay: Option<u64>,
+    ) -> Option<Repetition> {
+        let logged = logged_replay.map(|seq| format!("Add #{seq} has already replayed the job."));
+        let (kind, reason) = match (presence, text::replayed(saved).or(logged)) {
+            (Some(Presence::Original), _) => (Kind::Original, ORIGINAL.to_owned()),
+            // With a custom ID, the add's own prediction names the other job.
+            (Some(Presence::Similar), None) if request.job.id.is_none() => (Kind::Similar, SIMILAR.to_owned()),
+            (_, None) => return None,
+            (Some(Presence::BroughtBack), Some(reason)) => (Kind::BroughtBack, reason),
+            (None, Some(reason)) if saved.replayed_as.is_some() => (Kind::Missing, reason),
+            (_, Some(reason)) if saved.replayed_as.is_some() || logged_replay.is_some() => (Kind::Replayed, reason),
+            (_, Some(reason)) => (Kind::Sent, reason),
+        };
+        Some(Repetition { kind, reason })
+    }
+
+    pub fn name(&self) -> &'static str {
+        self.kind.into()
+    }
+
+    pub fn is_on_server(&self) -> bool {
+        matches!(self.kind, Kind::Original | Kind::BroughtBack)
+    }
+
+    /// Returns whether the job is known to have come back.
+    pub fn is_certain(&self) -> bool {
+        !matches!(self.kind, Kind::Similar | Kind::Sent)
+    }
+
+    /// Explains why the job is skipped. `is_single` is false if the user has selected a whole change.
+    pub fn with_advice(&self, is_single: bool) -> String {
+        let advice = match self.kind {
+            Kind::Sent => {
+                "If it is not in the queue and has not run, bring back only that job (`--removed ID --again`)."
+            }
+            Kind::Similar => "If it is a different job, use `onceoverd replay` with `--again`.",
+            Kind::Missing => {
+                "No job has that ID and payload now, so it may have run. If the server has lost it in a failover or restart \
+                 instead, use `onceoverd replay` with `--again`, which also repeats any such job that has run."
+            }
+            _ if is_single => "To add it a second time, use `onceoverd replay` with `--again`.",
+            Kind::Original => "To add it anyway, bring back only that job (`--removed ID --again`).",
+            Kind::BroughtBack | Kind::Replayed => return self.reason.clone(),
+        };
+        format!("{} {advice}", self.reason)
+    }
+}
