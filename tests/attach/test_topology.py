@@ -32,6 +32,20 @@ def add_stuck_key(redis, queue="orders", key="order-42"):
     redis("SET", f"bull:{queue}:de:{key}", "1")
 
 
+def remove_job(address, queue):
+    """Adds and removes a job. Returns a function that says whether the preview of its undo warns about a failover."""
+    same(onceoverd("add", address, "--queue", queue, "--data", "{}", "--job-id", "saved", "--yes")[0], 0)
+    same(onceoverd("remove", address, "--queue", queue, "saved", "--yes")[0], 0)
+
+    def warns():
+        said = onceoverd("replay", address, "--queue", queue, "--removed", "saved", answer="n")[2]
+        contains(said, "Bring back to")
+        return "failover" in said
+
+    assert not warns()
+    return warns
+
+
 def queues_with_keys(address, **env):
     return sorted(row["queue"] for row in keys(address, **env))
 
@@ -85,6 +99,7 @@ def test_dead_seed(cluster):
     """an open connection survives the loss of the node that the address names"""
     seed, *others, replica = cluster.nodes
     add_stuck_key(seed, "{b}seed")
+    undo_warns = remove_job(others[0].url, "{c}removed")
     with Mcp("mcp", seed.url) as mcp:
         contains(mcp.call("list_keys")[1], "{b}seed")
         replica("CLUSTER", "REPLICATE", seed("CLUSTER", "MYID"))
@@ -97,6 +112,7 @@ def test_dead_seed(cluster):
             until("the replica has taken over", lambda node=node: min(node("CLUSTER", "SLOTS"))[2][1] == replica.port)
         text = mcp.call("list_keys")[1]
         same(("{b}seed" in text, "restarted or replaced" in text), (True, False))
+    assert undo_warns()
 
 
 def test_tunnel(stack):
@@ -140,6 +156,7 @@ def test_failover(stack):
     # A Sentinel looks for replicas when it starts, and then only every 10s.
     new.wait_for_sync()
     watcher = stack.enter_context(sentinel(shop=old))
+    undo_warns = remove_job(watcher.url, "removed")
     for key in ("first", "second"):
         add_stuck_key(old, key=key)
     until("the replica has the keys", lambda: new("EXISTS", "bull:orders:de:second"))
@@ -156,6 +173,7 @@ def test_failover(stack):
         # The Sentinel closed the connections of the new primary.
         new.reconnect()
         same(("role:master" in new("INFO", "replication"), new("EXISTS", "bull:orders:de:first")), (True, 0))
+        assert undo_warns()
         watcher.stop()
         contains(mcp.call("list_keys")[1], "second")
         contains(mcp.call("release_key", queue="orders", key="second", owner="1")[1], "No Sentinel")

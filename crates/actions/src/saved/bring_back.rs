@@ -27,6 +27,7 @@ const KEY_WAS_FREE: &str =
     "The job's key or ID may have been free since the removal, so a later add may already have done the work.";
 const MAY_BE_OLDER: &str =
     "If another client edited the job or reused its ID during the removal, the copy has the earlier version.";
+const NEW_NODE: &str = "Redis may have had a failover since the removal.";
 const MAY_BE_ROLLED_BACK: &str =
     "If the server has lost recent writes, the job may have returned to its queue, and its work may run twice.";
 const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free, or remove the other job first.";
@@ -239,6 +240,8 @@ impl BringBack {
         if !saved.is_verified {
             self.is_unverified = true;
             self.warnings.add(text::UNVERIFIED, saved, format!("{} {MAY_BE_ROLLED_BACK}", text::UNVERIFIED));
+        } else if saved.has_new_node {
+            self.warnings.add(NEW_NODE, saved, format!("{NEW_NODE} {MAY_BE_ROLLED_BACK}"));
         }
         if self.sample.len() < SAMPLE_ROWS {
             self.sample.push(Job { removed_at: None, ..job.clone().truncated(SAMPLE_BYTES_MAX) });

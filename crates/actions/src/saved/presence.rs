@@ -13,7 +13,7 @@ pub(super) enum Presence {
     Similar,
     /// The job that brought it back exists, with the same payload.
     BroughtBack,
-    /// A job has one of their IDs, but cannot be read for this reason.
+    /// The lookup failed for this reason.
     Unknown(String),
 }
 
@@ -32,7 +32,8 @@ pub(super) async fn read(copies: &Copies, numbers: &[i64]) -> Result<HashMap<i64
         let mut meanings = meanings.into_iter();
         let mut unread = &jobs[..];
         while !unread.is_empty() {
-            let reads = copies.backend(&queue)?.read_copies(unread).await?;
+            let reads = copies.backend(&queue)?.read_copies(unread).await;
+            let reads = reads.unwrap_or_else(|error| vec![Err(error); unread.len()]);
             let (read_jobs, rest) = unread.split_at(reads.len());
             unread = rest;
             for ((wanted, read), (number, meaning)) in read_jobs.iter().zip(reads).zip(meanings.by_ref()) {
@@ -71,7 +72,7 @@ fn compare(wanted: &Job, read: CopyRead, meaning: Presence) -> Result<Option<Pre
     let current = match read {
         Ok(Some(current)) => current,
         Ok(None) => return Ok(None),
-        Err(error) if error.kind == ErrorKind::Unreachable => return Err(error),
+        Err(error) if matches!(error.kind, ErrorKind::Unreachable | ErrorKind::ServerChanged) => return Err(error),
         Err(error) => return Ok(Some(Presence::Unknown(error.message))),
     };
     // Another job can have reused the ID.

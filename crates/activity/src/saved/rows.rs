@@ -25,6 +25,7 @@ pub struct SavedQueue {
     /// Whether the copies certainly come from the connected server.
     pub is_verified: bool,
     pub is_same_address: bool,
+    has_new_node: bool,
 }
 
 /// Selects copies. `queues` come from [`Archive::queues`], so no selection reaches another server.
@@ -48,6 +49,8 @@ pub struct SavedJob {
     pub is_confirmed: bool,
     /// See [`SavedQueue::is_verified`].
     pub is_verified: bool,
+    /// Whether the deployment has had a failover, or gained a node, since the removal.
+    pub has_new_node: bool,
     /// How often the job has been, or may have been, added again.
     pub replays: i64,
     /// The job that the last confirmed replay created.
@@ -140,6 +143,7 @@ impl Selection {
             copy,
             is_confirmed: row.get::<_, String>(3)? == "removed",
             is_verified: queue.is_verified,
+            has_new_node: queue.has_new_node,
             replays: row.get(4)?,
             replayed_as: row.get(5)?,
             can_bring_back: row.get(23)?,
@@ -163,7 +167,8 @@ impl Archive {
                 if let Some(is_verified) = server.compare(&saved) {
                     let is_same_address = saved.address == server.address;
                     let name = QueueName { prefix: row.get(4)?, name: row.get(5)? };
-                    queues.push(SavedQueue { number: row.get(0)?, name, is_verified, is_same_address });
+                    let has_new_node = is_verified && server.has_new_node(&saved);
+                    queues.push(SavedQueue { number: row.get(0)?, name, is_verified, is_same_address, has_new_node });
                 }
             }
             Ok(queues)

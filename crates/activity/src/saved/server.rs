@@ -31,6 +31,14 @@ impl ServerKey {
         (is_same_address || !shared.is_empty()).then_some(false)
     }
 
+    /// Returns whether a Sentinel or cluster reports a server that it did not have when `saved` was recorded, as after a failover.
+    pub(crate) fn has_new_node(&self, saved: &ServerKey) -> bool {
+        // Other addresses can report other kinds of IDs.
+        self.address == saved.address
+            && self.start_time().is_none()
+            && self.ids.iter().any(|id| !saved.ids.contains(id))
+    }
+
     fn start_time(&self) -> Option<(i64, i64)> {
         let (first, last) = self.ids.first()?.split_once("..")?;
         first.parse().ok().zip(last.parse().ok())

@@ -69,14 +69,26 @@ impl Pin {
             Mode::Single => &["run_id"],
             // A promoted replica reports its former primary's replication ID as its second one.
             Mode::Sentinel => &["run_id", "master_replid", "master_replid2"],
-            Mode::Cluster => {
-                let nodes = list(response).iter().flat_map(|range| list(range).iter().skip(2));
-                return nodes.filter_map(|node| text(list(node).get(2)?)).collect();
-            }
+            Mode::Cluster => return cluster_ids(response),
         };
         let info = text(response).unwrap_or_default();
         let fields = info.lines().filter_map(|line| line.split_once(':'));
         let is_id = |(name, id): &(&str, &str)| names.contains(name) && id.bytes().any(|digit| digit != b'0');
         fields.filter(is_id).map(|(_, id)| id.to_owned()).collect()
     }
+}
+
+/// Returns the node IDs in the response to `CLUSTER SLOTS`. Each primary gets a second ID, so that saved jobs can tell a failover.
+fn cluster_ids(slots: &Value) -> HashSet<String> {
+    let mut ids = HashSet::new();
+    for range in list(slots) {
+        for (index, node) in list(range).iter().skip(2).enumerate() {
+            let Some(id) = list(node).get(2).and_then(text) else { continue };
+            if index == 0 {
+                ids.insert(format!("primary:{id}"));
+            }
+            ids.insert(id);
+        }
+    }
+    ids
 }
