@@ -30,8 +30,23 @@ function importBitsDirectly(): Plugin {
   };
 }
 
+/** Makes Svelte's `hydrating` flag a constant, so that the minifier drops the code behind it. The app is never rendered on a server. */
+function dropHydration(): Plugin {
+  return {
+    name: 'drop-hydration',
+    apply: 'build',
+    transform: {
+      filter: { id: /svelte\/src\/internal\/client\/dom\/hydration\.js$/ },
+      handler: (code) => ({
+        code: code.replace(/let (hydrating = false;.*?)hydrating = value;/s, 'const $1'),
+        map: null,
+      }),
+    },
+  };
+}
+
 export default defineConfig({
-  plugins: [svelte(), importBitsDirectly()],
+  plugins: [svelte(), importBitsDirectly(), dropHydration()],
   base: './',
   // Tests run the browser build of Svelte; without this Node would get the server build.
   resolve: process.env.VITEST ? { conditions: ['browser'] } : undefined,
