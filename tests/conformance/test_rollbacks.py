@@ -94,3 +94,19 @@ def test_the_ui_and_commands_share_their_copies_after_a_restore(broker, tmp_path
     assert {row["id"]: row["saved"]["isSameServer"] for row in rows("jobs", address, "--removed", **env)} == dict.fromkeys(jobs, False)
     done = run("replay", address, "--queue", "q", "--change", change, "--yes", "--same-server", **env)
     contains(done.stderr, "lost recent writes", "Brought back 1 job")
+
+
+@on("onceover")
+def test_an_upgrade_of_a_broker_is_not_called_a_failover(t):
+    def older_broker(command, forward):
+        response = forward(command)
+        if command["cmd"] == "Stats":
+            del response["stats"]["locationId"]
+        return response
+
+    job = t.server.add("q")
+    with Relay(t.server.port, older_broker) as relay:
+        run("remove", relay.url, "--queue", "q", job, "--yes", AUTH_TOKENS=TOKEN)
+        relay.hook = None
+        output = run("replay", relay.url, "--queue", "q", "--removed", job, "--yes", AUTH_TOKENS=TOKEN).stderr
+    assert "failover" not in output

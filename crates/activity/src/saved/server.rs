@@ -33,10 +33,10 @@ impl ServerKey {
 
     /// Returns whether a Sentinel or cluster reports a server that it did not have when `saved` was recorded, as after a failover.
     pub(crate) fn has_new_node(&self, saved: &ServerKey) -> bool {
-        // Other addresses can report other kinds of IDs.
+        // Other addresses can report other kinds of IDs, and an upgraded broker starts to report its location.
         self.address == saved.address
             && self.start_time().is_none()
-            && self.ids.iter().any(|id| !saved.ids.contains(id))
+            && self.ids.iter().any(|id| !id.starts_with(LOCATION_PREFIX) && !saved.ids.contains(id))
     }
 
     fn start_time(&self) -> Option<(i64, i64)> {
