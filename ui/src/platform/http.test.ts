@@ -27,6 +27,7 @@ beforeEach(() => {
   vi.stubGlobal('fetch', (path: string, init: RequestInit) => {
     asked.push({ path, body: JSON.parse((init.body ?? 'null') as string) });
     shown.push(new Headers(init.headers).get('authorization'));
+    init.signal?.addEventListener('abort', () => streams.at(-1)?.error(new Error('aborted')));
     return answers[path]!();
   });
 });
@@ -95,6 +96,19 @@ it('opens a broken stream again and says since when it is broken', async () => {
   expect(links.map((link) => link.state)).toEqual(['connected', 'lost', 'lost', 'connected']);
   expect(links[1]).toMatchObject({ attempts: 0 });
   expect(links[2]).toMatchObject({ attempts: 1, since: (links[1] as { since: number }).since });
+});
+
+it('reconnects once the heartbeats stop', async () => {
+  vi.useFakeTimers();
+  const states: string[] = [];
+  httpHost().onChanged(vi.fn(), (link) => states.push(link.state));
+  for (let beat = 0; beat < 6; beat++) {
+    await vi.advanceTimersByTimeAsync(10_000);
+    tell(':\n\n');
+  }
+  expect(states).toEqual(['connected']);
+  await vi.advanceTimersByTimeAsync(26_000);
+  expect(states).toEqual(['connected', 'lost', 'connected']);
 });
 
 it('a missing session is not a missing broker', async () => {

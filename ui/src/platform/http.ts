@@ -7,6 +7,8 @@ import { HostError, type Host, type Link } from './types';
 
 /** Waits between attempts to reach the broker again, in ms; the last one repeats. */
 const RETRY_MS = [500, 1000, 2000, 3000, 5000];
+/** The broker sends a heartbeat every 10s. A longer silence means that it is frozen, or that the network has dropped the connection. */
+const SILENCE_MAX_MS = 25_000;
 
 /** The path under which a proxy serves the page; empty at the site's root. Every request stays below it. */
 const base = (): string => location.pathname.replace(/\/[^/]*$/, '');
@@ -111,7 +113,8 @@ async function failureOf(response: Response): Promise<HostError> {
 /** The stream of change hints, opened anew whenever it breaks. Not an event source: that would put the session into the address,
  * which proxies write into their logs. */
 class Feed {
-  private readonly ending = new AbortController();
+  private request: AbortController | undefined;
+  private isStopped = false;
   private timer: ReturnType<typeof setTimeout> | undefined;
   private since = 0;
   private attempts = 0;
@@ -122,21 +125,32 @@ class Feed {
   ) {}
 
   async open(): Promise<void> {
+    if (this.isStopped) return;
     const status = await this.read().catch(() => 0);
-    if (this.ending.signal.aborted) return;
+    clearTimeout(this.timer);
+    if (this.isStopped) return;
     if (status === 401 || status === 403) this.link({ state: 'unauthorized' });
     else this.lost();
   }
 
   stop(): void {
-    this.ending.abort();
+    this.isStopped = true;
+    this.request?.abort();
     clearTimeout(this.timer);
+  }
+
+  private abortIfSilent(): void {
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => this.request?.abort(), SILENCE_MAX_MS);
   }
 
   /** Passes hints on until the stream ends, and returns its status. */
   private async read(): Promise<number> {
     const headers = { authorization: `Bearer ${session()}` };
-    const { signal } = this.ending;
+    this.request = new AbortController();
+    const { signal } = this.request;
+    // A proxy that buffers the stream never responds to the first request, but the rest of the UI works through it.
+    if (this.since) this.abortIfSilent();
     const response = await fetch(`${base()}/changes`, { credentials: 'omit', cache: 'no-store', headers, signal });
     if (!response.ok || !response.body) return response.status;
     this.since = 0;
@@ -145,6 +159,7 @@ class Feed {
     const [reader, decoder] = [response.body.getReader(), new TextDecoder()];
     let text = '';
     for (;;) {
+      this.abortIfSilent();
       const { value, done } = await reader.read();
       if (done) return response.status;
       const lines = (text + decoder.decode(value, { stream: true })).split('\n');
