@@ -490,6 +490,6 @@ def test_a_result_counts_the_jobs_that_cannot_come_back(t):
     plain, scheduled = (t.server.add_in_state("q", "failed") for _ in range(2))
     t.server.redis("HSET", f"bull:q:{scheduled}", "rjk", "nightly")
     output = run(*in_queue(t, "clean", "--state", "failed", "--yes")).stderr
-    contains(output, "Saved a copy of 2 jobs. Of those, 1 belonged to")
+    contains(output, "Saved a copy of 2 jobs. 1 saved job belonged to")
     assert [row["id"] for row in undo(output, code=3)] == [plain]
     assert rows("activity")[0]["outcome"] == "partial"

@@ -1,5 +1,8 @@
 """The UI's changes to local BullMQ and Bull queues leave the same data as the libraries' own calls."""
+import contextlib
 import json
+import sqlite3
+from concurrent.futures import ThreadPoolExecutor
 from urllib.error import HTTPError
 
 import pytest
@@ -152,6 +155,22 @@ def test_delete_a_schedule(local):
         assert wire.call("CronGet", name=name)["ok"]
     local.do("call", "twin", method="removeRepeatableByKey" if local.is_bull else "removeJobScheduler", args=[name])
     same(local.data("mail"), local.data("twin"))
+
+
+@pytest.mark.parametrize("local", ["bullmq6"], indirect=True)
+def test_deleting_a_schedule_saves_the_latest_version_of_its_next_job(local):
+    local.fill("mail")
+    local.purge("drain")
+    [job] = local("ZRANGE", "bull:mail:delayed", 0, -1)
+    with contextlib.closing(sqlite3.connect(local.broker.activity_env["ONCEOVER_SAVED_JOBS"])) as file, ThreadPoolExecutor() as pool:
+        # The lock holds the change between its read and its deletion.
+        file.execute("BEGIN IMMEDIATE")
+        deletion = pool.submit(local.ask, "actOnSchedule", name="yearly", act="delete", queue=MAIL)
+        for version in range(500):
+            local("HSET", f"bull:mail:{job}", "data", version)
+        file.rollback()
+        assert deletion.result()["ok"]
+        same(file.execute("SELECT data FROM jobs WHERE id = ?", [job]).fetchall(), [("499",)])
 
 
 @ALL

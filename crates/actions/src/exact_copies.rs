@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 /// The part of each payload that is kept for the preview.
 const EXCERPT_BYTES: usize = 100;
-/// What an infinity, a date, binary data and other MessagePack values leave in JSON.
-const CONVERTED: [&str; 4] = ["null", "Z\"", "\"data:", "\"ext:"];
+/// What an infinity, a date, binary data, invalid UTF-8 and other MessagePack values leave in JSON.
+const CONVERTED: [&str; 5] = ["null", "Z\"", "\"data:", "\"ext:", "\u{fffd}"];
 
 /// Series of identical jobs. Each has at least two, and the first is the one to keep.
 #[derive(Debug)]

@@ -354,7 +354,7 @@ impl Writer for BullMq {
     }
 
     async fn work_versions(&self, jobs: &[Job]) -> Result<Option<Vec<String>>, Error> {
-        copies::work_versions(&self.servers, jobs).await.map(Some)
+        changes::versions::work_versions(&self.servers, jobs).await.map(Some)
     }
 
     async fn add(&self, request: &AddRequest) -> Result<Option<AddResult>, Error> {
@@ -385,8 +385,8 @@ impl Writer for BullMq {
         release::set_ttl(&self.servers, &change.key, change.ttl_ms).await
     }
 
-    async fn delete_schedule(&self, queue: &QueueName, id: &str) -> Result<Outcome, Error> {
-        purge::delete_schedule(&self.servers, queue, id).await
+    async fn delete_schedule(&self, queue: &QueueName, id: &str, next_runs: &[Job]) -> Result<Option<Outcome>, Error> {
+        purge::delete_schedule(&self.servers, queue, id, next_runs).await
     }
 
     async fn purge_targets(&self, queue: &QueueName, purge: Purge) -> Result<(Vec<ListedJob>, Vec<String>), Error> {

@@ -90,8 +90,9 @@ impl Client {
         let Some(checked) = parse::job(&record).filter(|now| is_same(now) && now.may_have_data_of(job)) else {
             return Ok(Outcome::Stale);
         };
-        // The saved copy may have the former priority.
-        if change == JobChange::Remove && checked.priority != job.priority {
+        let copied = job.copied.as_ref().map_or("", |copied| &copied.job);
+        let is_copy_outdated = !copied.is_empty() && copied != crate::copies::version(&record);
+        if is_copy_outdated || (change == JobChange::Remove && checked.priority != job.priority) {
             return Ok(Outcome::Stale);
         }
         if change == JobChange::Remove && self.has_waiting_parent(&record).await? {
@@ -118,7 +119,7 @@ impl Client {
             command["mayDelete"] = json!([version]);
         }
         let response = if change == JobChange::Remove && self.kind == ServerKind::Bunqueue {
-            last_read::remove(self, checkpoint, &checked, &command).await?
+            last_read::remove(self, checkpoint, &checked, &record, &command).await?
         } else {
             self.connection.execute_checked(checkpoint, Command::Tree(&command)).await?
         };

@@ -10,6 +10,7 @@ use onceover_backend::{AddRequest, AddsMode, Decision, Error, ErrorKind, Job, Lo
 use onceover_engine::model::job_spec::Payload;
 use onceover_wire::json::to_json;
 use serde_json::Value;
+use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// The jobs whose records are read in one round trip, if all are small.
 const GROUP_SIZE: usize = ROUND_TRIP_BYTES / LARGE_BYTES;
@@ -28,6 +29,19 @@ const TIE_FIELDS: [&str; 9] = [
     "continueParentOnFailure",
     "ignoreDependencyOnFailure",
 ];
+
+/// The fields of a record that a copy has, besides [`replay::OPTIONS`].
+const COPIED_FIELDS: [&str; 7] =
+    ["data", "createdAt", "runAt", "backoffConfig", "deduplicationTtl", "deduplicationExtend", "deduplicationReplace"];
+
+/// Returns the [`JobCopy::version`] of a response to `GetJob`.
+pub(crate) fn version(record: &Value) -> String {
+    let mut hasher = DefaultHasher::new();
+    for name in replay::OPTIONS.iter().chain(&COPIED_FIELDS) {
+        record[name].hash(&mut hasher);
+    }
+    format!("{:x}", hasher.finish())
+}
 
 /// Converts the fields of a `PUSH` command to [`JobCopy::options`].
 pub fn copy_options(mut fields: Value) -> String {
@@ -123,13 +137,12 @@ impl Client {
         for name in ["priority", "lifo"] {
             fields[name] = record[name].clone();
         }
-        let digest = job.data_digest();
         Ok(Some(JobCopy {
             tie: if links.is_in_flow { Some(Tie::Flow) } else { links.is_scheduled.then_some(Tie::Schedule) },
             queued_at: record["runAt"].as_f64().unwrap_or(0.0) as i64,
             // Generated IDs increase.
             rank: record["customId"].is_null().then_some(0),
-            digest,
+            version: version(&record),
             ..packed_copy(job, copy_options(fields), data?.map(|data| data[..].into()))?
         }))
     }

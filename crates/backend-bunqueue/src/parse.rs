@@ -94,6 +94,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
         error: string(&job["failedReason"]).map(Content::from),
         data: json(&job["data"]).unwrap_or_default().into(),
         truncated_digest: None,
+        copied: None,
         progress: json(&job["progress"]).filter(|_| state == JobState::Active).map(Content::from),
         links: RowLinks {
             saved: None,

@@ -9,7 +9,7 @@ use onceover_engine::model::deduplication_rule::is_rule_key;
 use serde_json::{Value, json};
 
 /// Fields of a job record that `PUSH` accepts under the same names.
-const OPTIONS: [&str; 20] = [
+pub(crate) const OPTIONS: [&str; 20] = [
     "queue",
     "name",
     "priority",

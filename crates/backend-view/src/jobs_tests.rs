@@ -23,6 +23,7 @@ fn job(id: &str, state: JobState, data: &str) -> JobDetail {
         added_at: Some(NOW - 5_000),
         runs_at: None,
         truncated_digest: None,
+        copied: None,
         is_abandoned: false,
         links: onceover_backend::RowLinks::default(),
         started_at: None,

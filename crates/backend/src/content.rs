@@ -17,11 +17,15 @@ pub enum Content {
     },
 }
 
+/// Returns the SHA-1 of a text in hexadecimal, which a Redis script can compute too.
+pub fn digest(text: &str) -> String {
+    format!("{:x}", Sha1::digest(text.as_bytes()))
+}
+
 impl Content {
-    /// Returns the SHA-1 of a loaded value in hexadecimal, unless the stored bytes may not have been UTF-8.
+    /// Returns the [`digest`] of a loaded value.
     pub fn digest(&self) -> Option<String> {
-        let text = self.text().filter(|text| !text.contains(char::REPLACEMENT_CHARACTER))?;
-        Some(format!("{:x}", Sha1::digest(text.as_bytes())))
+        self.text().map(digest)
     }
 
     /// Creates a value of which at most the size is known.

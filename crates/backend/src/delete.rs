@@ -12,6 +12,9 @@ use crate::{
 use onceover_engine::model::key::{self, DecisionCode};
 use serde_json::Value;
 
+/// A schedule's next job is saved again if it has changed before the deletion.
+const SCHEDULE_ATTEMPTS_MAX: usize = 50;
+
 impl Guarded {
     /// Saves the jobs that a command will delete as a side effect. The caller sends the command, and then settles the copies.
     pub async fn save_before_command(&self, jobs: &mut [Job]) -> Result<Saved> {
@@ -35,7 +38,7 @@ impl Guarded {
         let saved = self.save(&mut jobs, order).await?;
         let mut targets = targets.to_vec();
         for (target, job) in targets.iter_mut().zip(jobs) {
-            target.job.truncated_digest = job.truncated_digest;
+            target.job.copied = job.copied;
         }
         let outcomes = self.backend.change_targets(&targets, change).await;
         saved.settle(outcomes.as_deref());
@@ -75,7 +78,11 @@ impl Guarded {
     pub(crate) async fn release_batch(&self, keys: &[Key], drop_deferred: bool) -> Result<Vec<Outcome>> {
         let mut jobs: Vec<Job> = if drop_deferred { keys.iter().map(of_key).collect() } else { Vec::new() };
         let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
-        let outcomes = self.backend.release(keys, drop_deferred).await;
+        let mut keys = keys.to_vec();
+        for (key, job) in keys.iter_mut().zip(jobs) {
+            key.copied = job.copied;
+        }
+        let outcomes = self.backend.release(&keys, drop_deferred).await;
         for (key, outcome) in keys.iter().zip(outcomes.iter().flatten()) {
             if let (Some(store), Outcome::Applied | Outcome::Unknown(_)) = (&saved.store, outcome) {
                 store.record_release(key);
@@ -94,9 +101,17 @@ impl Guarded {
     }
 
     pub(crate) async fn delete_schedule_and_job(&self, queue: &QueueName, id: &str) -> Result<Outcome> {
-        let mut jobs = self.read(self.backend.next_runs(queue, id)).await?;
-        let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
-        saved.settle_together(jobs.len(), self.backend.delete_schedule(queue, id).await)
+        for _ in 0..SCHEDULE_ATTEMPTS_MAX {
+            let mut jobs = self.read(self.backend.next_runs(queue, id)).await?;
+            let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
+            match self.backend.delete_schedule(queue, id, &jobs).await.transpose() {
+                Some(outcome) => return saved.settle_together(jobs.len(), outcome),
+                None => saved.discard(),
+            }
+        }
+        let message =
+            "The schedule was not deleted, because its next job kept changing. Pause the queue, and try again.";
+        Err(Error::new(ErrorKind::Other, message))
     }
 
     /// On Redis, a queue without jobs can still have deferred adds.

@@ -101,6 +101,8 @@ pub struct Job {
     pub data: Content,
     /// The digest of a payload that [`Job::truncated`] has shortened. Read it with [`Job::data_digest`].
     pub truncated_digest: Option<String>,
+    /// Set only while the job is being deleted.
+    pub copied: Option<Box<crate::saved::CopiedVersions>>,
     /// Empty unless the server's job records include them.
     pub links: RowLinks,
 }
@@ -151,8 +153,7 @@ impl Job {
         Some(self.attempts?.saturating_add(u64::from(has_uncounted)))
     }
 
-    /// Returns the payload's SHA-1 in hexadecimal, which a Redis script can compute too. Returns `None` if the payload was not read,
-    /// or may have been altered by decoding it.
+    /// Returns the payload's [`digest`](crate::digest), or `None` if it was not read.
     pub fn data_digest(&self) -> Option<String> {
         if self.data.is_loaded() { self.data.digest() } else { self.truncated_digest.clone() }
     }
@@ -160,6 +161,11 @@ impl Job {
     /// Returns `false` if the two payloads are known to differ.
     pub fn may_have_data_of(&self, other: &Job) -> bool {
         self.data_digest().zip(other.data_digest()).is_none_or(|(own, other)| own == other)
+    }
+
+    /// Returns `false` if the two names or payloads are known to differ.
+    pub fn may_have_work_of(&self, other: &Job) -> bool {
+        self.name == other.name && self.may_have_data_of(other)
     }
 
     /// Frees all but the first `max_bytes` of the data and of the error, for rows that are kept in memory.

@@ -18,6 +18,7 @@ pub fn job(name: &str, data: &str) -> Job {
         added_at: None,
         runs_at: None,
         truncated_digest: None,
+        copied: None,
         is_abandoned: false,
         links: RowLinks::default(),
         started_at: None,

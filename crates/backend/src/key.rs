@@ -47,6 +47,8 @@ pub struct Key {
     pub has_deferred_add: bool,
     /// Changes when a newer add overwrites the deferred one; `None` if the server does not show that.
     pub deferred_version: Option<String>,
+    /// Set only while the deferred add is being deleted.
+    pub copied: Option<Box<crate::saved::CopiedVersions>>,
     /// Whether the server frees the key on the next add, which then creates a job.
     pub heals_on_next_add: bool,
     /// What `heals_on_next_add` rests on, if the result depends on the library that sends the next add.

@@ -1,5 +1,6 @@
 //! The copies that are saved before a job is deleted (docs/removed-jobs.md).
 
+pub use crate::copy_match::CopyMatch;
 pub use crate::saving::Saved;
 
 use crate::{
@@ -109,8 +110,16 @@ pub struct JobCopy {
     pub queued_at: i64,
     /// Orders the jobs with the same `queued_at`, before their IDs do. `None` if only the order of a list shows that.
     pub rank: Option<i64>,
-    /// The [`Job::data_digest`] of the job's row.
-    pub digest: Option<String>,
+    /// Identifies all that was copied, in a form of the backend's choice. Empty if [`Job::version`] already does that.
+    pub version: String,
+}
+
+/// The [`JobCopy::version`]s that a removal may delete. An empty one allows any version, because no copy could be read.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct CopiedVersions {
+    pub job: String,
+    /// `None` if the removal must not delete a deferred add.
+    pub deferred_add: Option<String>,
 }
 
 /// What is known about a saved copy. Scripts rely on these field names.
@@ -152,11 +161,6 @@ pub struct LateCopy {
 }
 
 impl JobCopy {
-    /// Returns whether a copy with this job's ID is of that very job, and not of one that has reused the ID.
-    pub fn is_of(&self, job: &Job) -> bool {
-        self.job.added_at == job.added_at
-    }
-
     /// Creates the copy of the add that is deferred under `key`.
     pub fn of_deferred_add(request: AddRequest, key: &str) -> JobCopy {
         let job = Job {
@@ -303,24 +307,6 @@ impl Guarded {
     /// See [`Writer::read_copies`](crate::Writer::read_copies).
     pub async fn read_copies(&self, jobs: &[Job]) -> Result<Vec<CopyRead>> {
         self.read(self.backend.read_copies(jobs)).await
-    }
-
-    /// Returns whether the server still has the very job or deferred add that was copied.
-    pub fn still_has<'a>(&'a self, copy: &'a JobCopy) -> BoxFuture<'a, Result<bool>> {
-        Box::pin(async move {
-            let job = Job { queue: self.queue_of_copy(&copy.job.queue), ..copy.job.clone() };
-            if !copy.is_deferred_add {
-                return Ok(self.read_copy(&job).await?.is_some_and(|now| now.is_of(&job)));
-            }
-            let key = match self.key(&job.queue.to_string(), job.key.as_deref().unwrap_or_default()).await {
-                // The queue no longer exists.
-                Err(error) if error.kind == ErrorKind::InvalidInput => None,
-                key => key?,
-            };
-            let Some(key) = key.filter(|key| key.has_deferred_add) else { return Ok(false) };
-            let deferred = self.read(self.backend.read_deferred_add(&crate::deletions::of_key(&key))).await?;
-            Ok(deferred.is_some_and(|now| now.job.data == job.data))
-        })
     }
 
     /// Returns the add of a copy, without its ties to other jobs. It keeps the job's due time. `now` is the server's time.

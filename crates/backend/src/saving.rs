@@ -1,7 +1,7 @@
 //! Saves the copies of one batch of jobs: reads them, commits them, and records which of the jobs were deleted.
 
 use crate::saved::{
-    COPY_BYTES_MAX, CopyRead, CopyStore, Fate, JobCopy, LateCopy, ListOrder, current_store, needs_copy,
+    COPY_BYTES_MAX, CopyMatch, CopyRead, CopyStore, Fate, JobCopy, LateCopy, ListOrder, current_store, needs_copy,
 };
 use crate::{Backend, BoxFuture, Error, ErrorKind, Guarded, Job, Outcome, Result, interrupt};
 use std::borrow::Cow;
@@ -95,8 +95,8 @@ impl Uncommitted {
 }
 
 impl Guarded {
-    /// Reads the copies of the [`Deletions`](crate::Deletions) in `jobs`, and gives each job the digest of its copy, so that a later edit
-    /// makes it stale. Fails if the server does not respond.
+    /// Reads the copies of the [`Deletions`](crate::Deletions) in `jobs`, and sets [`Job::copied`], so that a later change
+    /// makes a job stale. Fails if the server does not respond.
     pub(crate) fn read_batch<'a>(
         &'a self,
         jobs: &'a mut [Job],
@@ -112,6 +112,9 @@ impl Guarded {
                 order: if self.system().is_on_redis() { order } else { ListOrder::Unknown },
                 now: 0,
             };
+            for job in jobs.iter_mut().filter(|job| job.links.has_deferred_add) {
+                job.copied.get_or_insert_default().deferred_add = Some(String::new());
+            }
             if jobs.iter().any(|job| needs_copy(job.state) || job.links.has_deferred_add)
                 && current_store()?.retention().is_some()
                 && let Err(error) = interrupt::cancelable(self.read_into(&mut batch, jobs)).await
@@ -127,15 +130,16 @@ impl Guarded {
     pub(crate) async fn save_late_copy(&self, late: LateCopy) -> bool {
         let Some(store) = current_store().ok().filter(|store| store.retention().is_some()) else { return false };
         let LateCopy { job, read, now } = late;
-        let number = match read {
+        let number = match &read {
             Ok(copy) => store.save(copy.as_slice(), ListOrder::Unknown, now).pop(),
-            Err(error) => Some(Err(error.message)),
+            Err(error) => Some(Err(error.message.clone())),
         };
         let Some(number) = number else { return false };
-        let fate = match self.still_has(&JobCopy { job, ..JobCopy::default() }).await {
-            Ok(true) => Fate::Kept,
-            Ok(false) => Fate::Removed,
-            Err(_) => Fate::Unknown,
+        let copy = read.ok().flatten().unwrap_or(JobCopy { job, ..JobCopy::default() });
+        let fate = match self.find_original(&copy).await {
+            Ok(CopyMatch::Same) => Fate::Kept,
+            Ok(CopyMatch::Absent) => Fate::Removed,
+            Ok(CopyMatch::Ambiguous) | Err(_) => Fate::Unknown,
         };
         let is_stored = number.is_ok() && fate != Fate::Kept;
         store.settle(vec![(number, fate)]);
@@ -153,15 +157,19 @@ impl Guarded {
             let (read_indexes, rest) = unread.split_at(reads.len());
             unread = rest;
             for (index, read) in read_indexes.iter().zip(reads) {
-                if let Ok(Some(JobCopy { digest: Some(digest), .. })) = &read {
-                    jobs[*index].truncated_digest.get_or_insert_with(|| digest.clone());
+                if let Ok(Some(copy)) = &read {
+                    jobs[*index].copied.get_or_insert_default().job.clone_from(&copy.version);
                 }
                 batch.push(self, *index, read)?;
             }
         }
-        for (index, job) in jobs.iter().enumerate() {
+        for (index, job) in jobs.iter_mut().enumerate() {
             if job.links.has_deferred_add {
-                batch.push(self, index, self.read(self.backend.read_deferred_add(job)).await)?;
+                let read = self.read(self.backend.read_deferred_add(job)).await;
+                if let Ok(Some(copy)) = &read {
+                    job.copied.get_or_insert_default().deferred_add = Some(copy.version.clone());
+                }
+                batch.push(self, index, read)?;
             }
         }
         Ok(())

@@ -11,7 +11,7 @@ use std::sync::Arc;
 /// The part of a backend that changes the server. Only [`Guarded`](crate::Guarded) calls it, with the targets of a plan.
 ///
 /// Each change takes a [`Key`] or [`Job`] as it was read, and is applied only if that is still unchanged. For a job, this covers
-/// its state, [`Job::version`], [`Job::started_at`] and [`Job::data_digest`].
+/// its state, [`Job::version`], [`Job::started_at`], [`Job::data_digest`] and [`Job::copied`].
 #[async_trait]
 pub trait Writer: Backend {
     /// Returns the record of this backend's reconnects.
@@ -137,8 +137,9 @@ pub trait Writer: Backend {
         Err(self.capabilities().unsupported(Capability::Administer))
     }
 
-    /// Deletes a schedule, and its next job if that is still delayed. [`Outcome::Stale`] means that it does not exist.
-    async fn delete_schedule(&self, _queue: &QueueName, _id: &str) -> Result<Outcome> {
+    /// Deletes a schedule, and its next job if that is still delayed. [`Outcome::Stale`] means that it does not exist. Returns `None`,
+    /// and changes nothing, if `next_runs` are no longer the jobs to delete.
+    async fn delete_schedule(&self, _queue: &QueueName, _id: &str, _next_runs: &[Job]) -> Result<Option<Outcome>> {
         Err(self.capabilities().unsupported(Capability::Administer))
     }
 

@@ -28,8 +28,8 @@ pub struct Recorder {
     signal: OnceLock<StopSignal>,
     /// Why the command refused its change without sending it.
     refusal: OnceLock<String>,
-    /// The selected jobs that were not brought back.
-    omitted: OnceLock<u64>,
+    /// Why selected jobs were not brought back.
+    bring_back_error: OnceLock<Error>,
     _running: RunningChange,
 }
 
@@ -74,7 +74,7 @@ impl Recorder {
             interrupt_watcher,
             signal: OnceLock::new(),
             refusal: OnceLock::new(),
-            omitted: OnceLock::new(),
+            bring_back_error: OnceLock::new(),
             _running: RunningChange::start(),
         }
     }
@@ -134,8 +134,14 @@ impl Recorder {
         self.refusal.get_or_init(|| reason.to_owned());
     }
 
-    pub fn record_omitted(&self, jobs: u64) {
-        self.omitted.get_or_init(|| jobs);
+    /// Records why jobs were not brought back. The backend sees neither skipped jobs nor errors of the file.
+    pub fn record_bring_back(&self, sent: &onceover_actions::saved::Progress) {
+        if let Some(error) = &sent.error {
+            self.bring_back_error.get_or_init(|| error.clone());
+        } else if sent.omitted() > 0 {
+            let message = format!("{} could not be brought back.", plural(sent.omitted(), "job"));
+            self.bring_back_error.get_or_init(|| Error::new(ErrorKind::Forbidden, message));
+        }
     }
 
     pub fn refuse_as_read_only(&self) {
@@ -145,9 +151,8 @@ impl Recorder {
     /// Records the outcome. A command that was declined, or had nothing to do, leaves no entry.
     pub fn finish(&self, completion: Completion) {
         let mut tally = self.counter.tally();
-        if let Some(jobs @ 1..) = self.omitted.get() {
-            let message = format!("{} could not be brought back.", plural(*jobs, "job"));
-            tally.error.get_or_insert(Error::new(ErrorKind::Forbidden, message));
+        if let Some(error) = self.bring_back_error.get() {
+            tally.error.get_or_insert_with(|| error.clone());
         }
         self.recording.resolve_queue(|_| tally.queue.as_ref().map(QueueName::short));
         let refusal = tally.refusal.as_ref().or(self.refusal.get()).map_or(CHANGED, String::as_str);

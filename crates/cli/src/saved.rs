@@ -70,10 +70,8 @@ pub fn print_receipt(archive: &Archive, address: &ServerUrl) {
     };
     let jobs = plural(receipt.saved, "job");
     let pronoun = if receipt.saved == 1 { "it" } else { "them" };
-    let tied = archive.count_tied().unwrap_or(0);
-    if can_return && tied > 0 {
-        let limit = format!("{} belonged to a flow, schedule or group, and can only be read", count(tied));
-        note(format!("Saved a copy of {jobs}. Of those, {limit}. To bring back the rest:\n  {command}"));
+    if can_return && let Some(tied) = text::tied_note(archive) {
+        note(format!("Saved a copy of {jobs}. {tied} To bring back the rest:\n  {command}"));
     } else if can_return {
         note(format!("Saved a copy of {jobs}. To bring {pronoun} back:\n  {command}"));
     } else {
@@ -133,7 +131,7 @@ pub async fn bring_back(
     }
     let print = |job: &Job, report: &AddReport| print_add(args.json, job, report);
     let sent = with_progress(archive, plan.total(), plan.apply(&copies, &print)).await;
-    recorder.inspect(|recorder| recorder.record_omitted(sent.omitted()));
+    recorder.inspect(|recorder| recorder.record_bring_back(&sent));
     note(sent.message());
     if let Some(error) = &sent.error
         && recorder.and_then(Recorder::interrupted_by).is_some()

@@ -67,10 +67,8 @@ impl Copies {
                 let mut checks = Vec::new();
                 for job in &page {
                     let Ok(backend) = self.backend(&job.copy.job.queue) else { continue };
-                    match backend.still_has(&job.copy).await {
-                        // Another server would not have the job either.
-                        Ok(false) if !job.is_verified => {}
-                        Ok(is_present) => checks.push((job, is_present)),
+                    match backend.find_original(&job.copy).await {
+                        Ok(found) => checks.push((job, found)),
                         Err(error) if error.kind == ErrorKind::Unreachable => return Err(error),
                         Err(_) => {}
                     }

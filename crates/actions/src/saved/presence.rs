@@ -2,15 +2,15 @@
 //! had confirmed.
 
 use super::Copies;
-use onceover_backend::saved::CopyRead;
-use onceover_backend::{Backend, ErrorKind, Job, QueueName, Result, System};
+use onceover_backend::saved::{CopyMatch, CopyRead};
+use onceover_backend::{Backend, ErrorKind, Guarded, Job, QueueName, Result, System};
 use std::collections::{BTreeMap, HashMap};
 
 pub(super) enum Presence {
     /// The removed job itself exists.
     Original,
-    /// A job has its ID and creation time, but another payload. A program can set the creation time itself.
-    Similar,
+    /// See [`CopyMatch::Ambiguous`].
+    Ambiguous,
     /// The job that brought it back exists, with the same payload.
     BroughtBack,
     /// The lookup failed for this reason.
@@ -29,15 +29,16 @@ struct Lookups {
 pub(super) async fn read(copies: &Copies, numbers: &[i64]) -> Result<HashMap<i64, Presence>> {
     let mut found = HashMap::new();
     for (queue, Lookups { jobs, meanings }) in lookups(copies, numbers)? {
+        let backend = copies.backend(&queue)?;
         let mut meanings = meanings.into_iter();
         let mut unread = &jobs[..];
         while !unread.is_empty() {
-            let reads = copies.backend(&queue)?.read_copies(unread).await;
+            let reads = backend.read_copies(unread).await;
             let reads = reads.unwrap_or_else(|error| vec![Err(error); unread.len()]);
             let (read_jobs, rest) = unread.split_at(reads.len());
             unread = rest;
             for ((wanted, read), (number, meaning)) in read_jobs.iter().zip(reads).zip(meanings.by_ref()) {
-                if let Some(presence) = compare(wanted, read, meaning)? {
+                if let Some(presence) = compare(backend, wanted, read, meaning)? {
                     found.entry(number).or_insert(presence);
                 }
             }
@@ -68,18 +69,20 @@ fn lookups(copies: &Copies, numbers: &[i64]) -> Result<BTreeMap<QueueName, Looku
     Ok(queues)
 }
 
-fn compare(wanted: &Job, read: CopyRead, meaning: Presence) -> Result<Option<Presence>> {
+fn compare(backend: &Guarded, wanted: &Job, read: CopyRead, meaning: Presence) -> Result<Option<Presence>> {
     let current = match read {
         Ok(Some(current)) => current,
         Ok(None) => return Ok(None),
         Err(error) if matches!(error.kind, ErrorKind::Unreachable | ErrorKind::ServerChanged) => return Err(error),
         Err(error) => return Ok(Some(Presence::Unknown(error.message))),
     };
-    // Another job can have reused the ID.
-    let has_same_work = current.job.name == wanted.name && current.job.may_have_data_of(wanted);
-    Ok(match meaning {
-        Presence::Original if !current.is_of(wanted) => None,
-        Presence::Original if !has_same_work => Some(Presence::Similar),
-        _ => has_same_work.then_some(meaning),
+    if matches!(meaning, Presence::BroughtBack) {
+        // Another job can have reused the ID.
+        return Ok(current.job.may_have_work_of(wanted).then_some(meaning));
+    }
+    Ok(match backend.match_copy(wanted, &current) {
+        CopyMatch::Same => Some(Presence::Original),
+        CopyMatch::Ambiguous => Some(Presence::Ambiguous),
+        CopyMatch::Absent => None,
     })
 }

@@ -5,16 +5,17 @@ use super::text;
 use onceover_activity::saved::SavedJob;
 use onceover_backend::AddRequest;
 
-const ORIGINAL: &str = "The server has a job with this ID, creation time and payload. A failover or a restart may have undone the removal.";
-const SIMILAR: &str =
+const ORIGINAL: &str =
+    "The server has a job with this ID and creation time. A failover or a restart may have undone the removal.";
+const AMBIGUOUS: &str =
     "The server has a job with this ID and creation time, but another name or payload. It may be the same job, edited.";
 
 #[derive(Clone, Copy, strum::IntoStaticStr)]
 enum Kind {
     /// See [`Presence::Original`].
     Original,
-    /// See [`Presence::Similar`].
-    Similar,
+    /// See [`Presence::Ambiguous`].
+    Ambiguous,
     /// See [`Presence::BroughtBack`].
     BroughtBack,
     /// The job was brought back, but was not found. Usually it has run.
@@ -42,7 +43,7 @@ impl Repetition {
         let (kind, reason) = match (presence, text::replayed(saved).or(logged)) {
             (Some(Presence::Original), _) => (Kind::Original, ORIGINAL.to_owned()),
             // With a custom ID, the add's own prediction names the other job.
-            (Some(Presence::Similar), None) if request.job.id.is_none() => (Kind::Similar, SIMILAR.to_owned()),
+            (Some(Presence::Ambiguous), None) if request.job.id.is_none() => (Kind::Ambiguous, AMBIGUOUS.to_owned()),
             (_, None) => return None,
             (Some(Presence::BroughtBack), Some(reason)) => (Kind::BroughtBack, reason),
             (None, Some(reason)) if saved.replayed_as.is_some() => (Kind::Missing, reason),
@@ -62,7 +63,7 @@ impl Repetition {
 
     /// Returns whether the job is known to have come back.
     pub fn is_certain(&self) -> bool {
-        !matches!(self.kind, Kind::Similar | Kind::Sent)
+        !matches!(self.kind, Kind::Ambiguous | Kind::Sent)
     }
 
     /// Explains why the job is skipped. `is_single` is false if the user has selected a whole change.
@@ -71,7 +72,7 @@ impl Repetition {
             Kind::Sent => {
                 "If it is not in the queue and has not run, bring back only that job (`--removed ID --again`)."
             }
-            Kind::Similar => "If it is a different job, use `onceoverd replay` with `--again`.",
+            Kind::Ambiguous => "If it is a different job, use `onceoverd replay` with `--again`.",
             Kind::Missing => {
                 "No job has that ID and payload now, so it may have run. If the server has lost it in a failover or restart \
                  instead, use `onceoverd replay` with `--again`, which also repeats any such job that has run."

@@ -1,7 +1,7 @@
 //! What previews, results and lists say about saved copies.
 
 use onceover_activity::Entry;
-use onceover_activity::saved::{Receipt, SavedJob};
+use onceover_activity::saved::{Archive, Receipt, SavedJob};
 use onceover_backend::saved::Tie;
 use onceover_backend::{Deletions, Guarded};
 use onceover_views::api::view::CopiesNote;
@@ -11,7 +11,8 @@ use onceover_views::text::plan::joined;
 use onceover_views::text::words::{code, count, duration, plural};
 
 pub const UNVERIFIED: &str = "Cannot confirm that the copy comes from this server. The server may have restarted, or its address may now lead to another one.";
-pub const UNCONFIRMED: &str = "The server did not confirm the removal, so a worker may have run the job instead.";
+pub const UNCONFIRMED: &str =
+    "The server did not confirm the removal, so a worker may have run or edited the job instead.";
 /// The released keys that a list of activity entries describes.
 const SHOWN_KEYS_MAX: usize = 3;
 
@@ -57,6 +58,12 @@ pub fn receipt_warning(receipt: &Receipt) -> Option<String> {
         sentences.push(format!("No copy was saved of {}. {cause}", plural(receipt.unsaved, "removed job")));
     }
     joined(sentences)
+}
+
+/// Says how many of a change's copies cannot be brought back.
+pub fn tied_note(archive: &Archive) -> Option<String> {
+    let tied = archive.count_tied().ok().filter(|tied| *tied > 0)?;
+    Some(format!("{} belonged to a flow, schedule or group, and can only be read.", plural(tied, "saved job")))
 }
 
 fn named_jobs(ids: &[String]) -> String {

@@ -4,7 +4,7 @@ use super::database::{self, Fallible};
 use super::unconfirmed::{self, STATUS};
 use super::{Archive, ServerKey};
 use onceover_backend::budget::{CALL_TIMEOUT, ROUND_TRIP_BYTES};
-use onceover_backend::saved::{CopyFacts, JobCopy};
+use onceover_backend::saved::{CopyFacts, CopyMatch, JobCopy};
 use onceover_backend::{Content, Job, JobState, QueueName};
 use rusqlite::{OptionalExtension, Row, TransactionBehavior};
 use std::collections::HashSet;
@@ -95,8 +95,12 @@ impl Selection {
 
     /// Returns an SQL condition for dropping the unsettled copy `checked`. Its removal may still be running in another process, so it is
     /// dropped only after that would have timed out, or if another change has removed the same job.
-    fn obsolete_condition(&self, job: &SavedJob, is_present: bool, now: i64) -> String {
-        if is_present {
+    fn obsolete_condition(&self, job: &SavedJob, found: CopyMatch, now: i64) -> String {
+        // Another server, such as one with a backup of the first, shows nothing about the removal.
+        if !job.is_verified {
+            return "FALSE".to_owned();
+        }
+        if found == CopyMatch::Same {
             // A purge saves each batch during the previous one.
             return format!("saved_at < {now} - {}", 2 * CALL_TIMEOUT.as_millis());
         }
@@ -104,7 +108,7 @@ impl Selection {
         same_queue.queues.retain(|queue| queue.name == job.copy.job.queue);
         format!(
             "EXISTS (SELECT 1 FROM jobs WHERE queue IN ({}) AND id = checked.id AND added_at IS checked.added_at AND data = checked.data
-             AND {STATUS} IN ('removed', 'absent') AND (replays = 0 OR number > checked.number))",
+             AND name = checked.name AND {STATUS} IN ('removed', 'absent') AND (replays = 0 OR number > checked.number))",
             same_queue.queue_numbers()
         )
     }
@@ -310,19 +314,23 @@ impl Archive {
     }
 
     /// Records for each unsettled copy whether the server still has its job.
-    pub fn record_checks(&self, selection: &Selection, checks: &[(&SavedJob, bool)]) -> Result<(), String> {
+    pub fn record_checks(&self, selection: &Selection, checks: &[(&SavedJob, CopyMatch)]) -> Result<(), String> {
         if checks.is_empty() {
             return Ok(());
         }
         let now = crate::recording::now();
         self.store.read(|connection| {
             let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
-            for &(job, is_present) in checks {
+            for &(job, found) in checks {
                 let query = format!(
                     "SELECT {} FROM (SELECT *, {STATUS} AS status FROM jobs WHERE number = ?) AS checked WHERE {UNSETTLED}",
-                    selection.obsolete_condition(job, is_present, now)
+                    selection.obsolete_condition(job, found, now)
                 );
-                let status = if is_present { "present" } else { "absent" };
+                let status = match found {
+                    CopyMatch::Same => "present",
+                    CopyMatch::Absent if job.is_verified => "absent",
+                    CopyMatch::Absent | CopyMatch::Ambiguous => "sent",
+                };
                 match transaction.prepare_cached(&query)?.query_row([job.number], |row| row.get(0)).optional()? {
                     Some(true) => unconfirmed::discard(&transaction, job.number..=job.number)?,
                     Some(false) => unconfirmed::set_status(&transaction, job.number..=job.number, status)?,

@@ -28,7 +28,7 @@ const DEFAULT_NAME: &str = "default";
 /// Maximum attempts per add. An attempt fails if the key's owner changed since it was read.
 const ATTEMPTS_MAX: usize = 10;
 const PRIORITY_MAX: i32 = (1 << 21) - 1;
-const SCRIPT: &str = source!("work_version.lua", "add.lua");
+const SCRIPT: &str = source!("add.lua");
 
 /// A job as BullMQ or Bull stores it.
 pub struct StoredJob<'a> {

@@ -61,8 +61,16 @@ pub async fn clean(servers: &Servers, batch: CleanBatch<'_>) -> Result<Cleaned, 
 
 /// Returns the script arguments that describe a job as it was read. See `scripts/unchanged.lua`.
 pub fn planned_args(job: &Job) -> [String; 5] {
-    let (started_at, digest) = (job.started_at.unwrap_or(0).to_string(), job.data_digest().unwrap_or_default());
+    let started_at = job.started_at.unwrap_or(0).to_string();
+    // A payload that is not UTF-8 is read as empty.
+    let digest = job.data_digest().filter(|_| job.data.text() != Some("")).unwrap_or_default();
     [job.id.clone(), job.state.as_str().to_owned(), job.version.clone(), started_at, digest]
+}
+
+/// Adds the versions of the job's copies to [`planned_args`].
+pub fn removal_args(job: &Job) -> impl Iterator<Item = String> {
+    let copied = job.copied.as_deref().cloned().unwrap_or_default();
+    planned_args(job).into_iter().chain([copied.job, copied.deferred_add.unwrap_or_else(|| "none".to_owned())])
 }
 
 /// Replaces a job's payload. Bull stores it in the same field.
@@ -118,7 +126,7 @@ async fn remove(
     [mode, cleaned_before]: [&str; 2],
     jobs: &[Job],
 ) -> Result<Vec<Outcome>, Error> {
-    let planned: Vec<String> = jobs.iter().flat_map(planned_args).collect();
+    let planned: Vec<String> = jobs.iter().flat_map(removal_args).collect();
     let args: Vec<&str> =
         [mode, SEARCH_DEPTH, cleaned_before].into_iter().chain(planned.iter().map(String::as_str)).collect();
     let response = match flavor {

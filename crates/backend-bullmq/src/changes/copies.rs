@@ -1,6 +1,7 @@
 //! Reads jobs and deferred adds exactly as they are stored, and turns such copies into adds.
 
 use crate::changes::replay::original;
+use crate::changes::versions::{self, content_version};
 use crate::jobs::job_list::row;
 use crate::jobs::links::CHILD_KEYS;
 use crate::layout::fields::{self, Record, Selection};
@@ -59,10 +60,9 @@ pub async fn read(servers: &Servers, jobs: &[Job]) -> Result<Vec<CopyRead>, Erro
     let keyspace = Keyspace::from(&jobs[0].queue);
     let conn = servers.for_queue(&keyspace).await?;
     let hashes: Vec<String> = jobs.iter().map(|job| keyspace.key(&job.id)).collect();
-    let selection = Selection { short: &SHORT_FIELDS, values: &LONG_FIELDS, ..Selection::default() };
     let (records, links) = match read_small(&conn, &keyspace, jobs).await {
         Some(found) => found,
-        None => (fields::read(&conn, &hashes, selection).await?, read_links(&conn, &keyspace, jobs).await?),
+        None => (read_records(&conn, &hashes).await?, read_links(&conn, &keyspace, jobs).await?),
     };
     let mut copies = Vec::new();
     let mut bytes = 0;
@@ -84,6 +84,20 @@ pub async fn read(servers: &Servers, jobs: &[Job]) -> Result<Vec<CopyRead>, Erro
         }
     }
     Ok(copies)
+}
+
+/// Bypasses the cache, which cannot recognize a job that has reused both an ID and a creation time.
+async fn read_records(conn: &Connection, hashes: &[String]) -> Result<Vec<Record>, Error> {
+    for hash in hashes {
+        for field in LONG_FIELDS {
+            conn.cache().remove(hash, field);
+        }
+    }
+    fields::read(conn, hashes, Selection { short: &SHORT_FIELDS, values: &LONG_FIELDS, ..Selection::default() }).await
+}
+
+fn version_of(record: &Record) -> String {
+    content_version(versions::FIELDS.map(|field| record.text(field)))
 }
 
 /// Returns `None` if the jobs must be read with plain commands, which also report any error.
@@ -149,7 +163,10 @@ fn parse(keyspace: &Keyspace, listed: &Job, score: Option<&str>, mut record: Rec
     let parsed: Json = options.parse().unwrap_or_default();
     let tie = TIES.into_iter().find(|(_, field, option)| record.get(field).is_some() || !parsed[option].is_null());
     let name = record.text("name").unwrap_or_default().to_owned();
-    let runs_at = score.filter(|_| listed.state == JobState::Delayed).and_then(delayed_until);
+    let delayed_score = score.filter(|_| listed.state == JobState::Delayed);
+    let runs_at = delayed_score.and_then(delayed_until);
+    // See `matches_copy` in `scripts/unchanged.lua`.
+    let version = format!("{} {}", version_of(&record), delayed_score.unwrap_or_default());
     let job = Job { name, ..row(keyspace, &listed.id, listed.state, runs_at, &mut record) };
     let (queued_at, rank) = match score.and_then(|score| score.parse::<f64>().ok()) {
         // The score also reflects a promotion, or a new delay or priority.
@@ -164,7 +181,7 @@ fn parse(keyspace: &Keyspace, listed: &Job, score: Option<&str>, mut record: Rec
         is_lifo: loose_flag(&parsed["lifo"]) && job.priority.unwrap_or(0) == 0,
         queued_at,
         rank,
-        digest: job.data_digest(),
+        version,
         job,
         ..JobCopy::default()
     }
@@ -180,35 +197,15 @@ pub async fn read_deferred_add(servers: &Servers, owner: &Job) -> CopyRead {
     }
     let Some(key) = key else { return Ok(None) };
     let hash = keyspace.deferred_key(&key);
-    let selection = Selection { values: &REQUEST_FIELDS, ..Selection::default() };
-    let mut record = fields::read(&conn, std::slice::from_ref(&hash), selection).await?.pop().unwrap_or_default();
+    let mut record = read_records(&conn, std::slice::from_ref(&hash)).await?.pop().unwrap_or_default();
     if record.is_empty() {
         return Ok(None);
     }
     load_large(&conn, &hash, &mut record).await?;
     let [name, options, data] = REQUEST_FIELDS.map(|field| record.text(field));
     let add = original(&owner.queue, name.unwrap_or_default(), Some(&key), options.unwrap_or("{}"), data);
-    Ok(Some(JobCopy { tie: add.refusal.map(|_| Tie::Flow), ..JobCopy::of_deferred_add(add.request, &key) }))
-}
-
-/// Reads the versions that `scripts/add.lua` compares.
-pub async fn work_versions(servers: &Servers, jobs: &[Job]) -> Result<Vec<String>, Error> {
-    let script = concat!(include_str!("../scripts/work_version.lua"), include_str!("../scripts/read_versions.lua"));
-    let mut versions = Vec::new();
-    for job in jobs {
-        let keyspace = Keyspace::from(&job.queue);
-        let conn = servers.for_queue(&keyspace).await?;
-        let mut hashes = Vec::new();
-        if job.state != JobState::Gone {
-            hashes.push(keyspace.key(&job.id));
-        }
-        if job.links.has_deferred_add {
-            hashes.extend(job.key.as_deref().map(|key| keyspace.deferred_key(key)));
-        }
-        let response = conn.query_one(cmd("EVAL").arg(script).arg(hashes.len()).arg(hashes)).await?;
-        versions.extend(list(&response).iter().filter_map(text));
-    }
-    Ok(versions)
+    let tie = add.refusal.map(|_| Tie::Flow);
+    Ok(Some(JobCopy { tie, version: version_of(&record), ..JobCopy::of_deferred_add(add.request, &key) }))
 }
 
 /// Finds the delayed jobs that `steps.schedule` in `scripts/purge.lua` deletes.

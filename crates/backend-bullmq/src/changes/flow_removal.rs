@@ -1,6 +1,6 @@
 //! Removes all jobs of a flow in one step.
 
-use crate::changes::change::{outcome, planned_args};
+use crate::changes::change::{outcome, removal_args};
 use crate::changes::script::{self, source};
 use crate::layout::waiting::SEARCH_DEPTH;
 use crate::transport::keyspace::Keyspace;
@@ -12,7 +12,7 @@ pub async fn remove(servers: &Servers, jobs: &[Job]) -> Result<Outcome, Error> {
     let mut args = vec![SEARCH_DEPTH.to_owned()];
     for job in jobs {
         args.push(Keyspace::from(&job.queue).key(""));
-        args.extend(planned_args(job));
+        args.extend(removal_args(job));
     }
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let conn = servers.for_queue(&root).await?;

@@ -13,3 +13,4 @@ pub mod release;
 pub mod replay;
 pub mod schedule_template;
 pub mod script;
+pub mod versions;

@@ -9,7 +9,7 @@ use crate::schedules::schedule_state::hashed_names;
 use crate::transport::keyspace::{Flavor, Keyspace, escape_glob};
 use crate::transport::servers::Servers;
 use crate::transport::value::{list, number, text};
-use onceover_backend::{Error, ErrorKind, JobState, ListedJob, Outcome, Purge, QueueName};
+use onceover_backend::{Error, ErrorKind, Job, JobState, ListedJob, Outcome, Purge, QueueName};
 use redis::{Value, cmd};
 use std::collections::HashSet;
 
@@ -85,12 +85,23 @@ pub async fn remove_jobs(
     Ok(list(&step(servers, queue, &args).await?).iter().map(outcome).collect())
 }
 
-pub async fn delete_schedule(servers: &Servers, queue: &QueueName, id: &str) -> Result<Outcome, Error> {
+pub async fn delete_schedule(
+    servers: &Servers,
+    queue: &QueueName,
+    id: &str,
+    next_runs: &[Job],
+) -> Result<Option<Outcome>, Error> {
     let library = if control::connect(servers, queue).await?.2 == Flavor::Bull { "bull" } else { "bullmq" };
     let names = hashed_names(id);
-    let mut args = vec!["schedule", library, id];
+    let mut copies = serde_json::json!({});
+    for job in next_runs {
+        copies[&job.id] = job.copied.as_ref().map_or("", |copied| &copied.job).into();
+    }
+    let copies = copies.to_string();
+    let mut args = vec!["schedule", library, &copies, id];
     args.extend(names.iter().map(String::as_str));
-    Ok(outcome(&step(servers, queue, &args).await?))
+    let response = step(servers, queue, &args).await?;
+    Ok((text(&response).as_deref() != Some("changed")).then(|| outcome(&response)))
 }
 
 pub async fn delete_queue(servers: &Servers, queue: &QueueName, purge: Purge) -> Result<Outcome, Error> {

@@ -1,7 +1,7 @@
 //! Releases deduplication keys that are unchanged since they were read, and restores them. A release leaves Redis in
 //! the same state as BullMQ's `removeDeduplicationKey`.
 
-use crate::changes::script;
+use crate::changes::{script, versions};
 use crate::keys::refresh::{batches_by_server, read_current};
 use crate::keys::reused_owner::ReuseCheck;
 use crate::layout::waiting::WaitingJobs;
@@ -12,9 +12,9 @@ use crate::transport::servers::Servers;
 use crate::transport::socket::Socket;
 use crate::transport::value::{list, number, text};
 use onceover_backend::{Error, ErrorKind, Key, Outcome, Verdict};
-use redis::{Pipeline, Value};
+use redis::{Pipeline, RedisResult, Value};
 
-const RELEASE: &str = include_str!("../scripts/release.lua");
+const RELEASE: &str = concat!(include_str!("../scripts/versions.lua"), include_str!("../scripts/release.lua"));
 const RESTORE: &str = include_str!("../scripts/restore.lua");
 
 /// The state that a key must still have for a change to apply.
@@ -74,6 +74,7 @@ async fn release_batch(conn: &Connection, keys: &[Key], with_deferred: bool) -> 
         let Expected { owner, version, redis_keys } = Expected::new(key);
         commands.cmd("EVAL").arg(RELEASE).arg(3).arg(&redis_keys).arg(owner).arg(version);
         commands.arg(u8::from(with_deferred && key.has_deferred_add)).arg(deferred_condition(key).unwrap_or_default());
+        commands.arg(copied_version(key));
     }
     let responses: Vec<Result<Value, Error>> = match unchanged.is_empty() {
         true => Vec::new(),
@@ -109,6 +110,11 @@ async fn release_batch(conn: &Connection, keys: &[Key], with_deferred: bool) -> 
 /// Returns the version of a deferred add that a producer could still overwrite.
 fn deferred_condition(key: &Key) -> Option<&str> {
     key.deferred_version.as_deref().filter(|_| key.owner.as_ref().is_some_and(|owner| owner.state.is_unfinished()))
+}
+
+/// Returns the version of the deferred add's copy, which is empty if there is none.
+fn copied_version(key: &Key) -> String {
+    key.copied.as_ref().and_then(|copied| copied.deferred_add.clone()).unwrap_or_default()
 }
 
 /// Restores released keys to their owners, with the remaining TTL.
@@ -162,6 +168,7 @@ async fn release_without_script(conn: &Connection, key: &Key, with_deferred: boo
     let deferred_id = deferred_condition(key)
         .filter(|_| with_deferred)
         .and_then(|version| Some(version.split_once(' ')?.1.to_owned()));
+    let copied = copied_version(key);
     let exchange = move |raw: &mut Socket| {
         let [key, hash, deferred] = &expected.redis_keys;
         let (mut check, mut change) = (Pipeline::new(), Pipeline::new());
@@ -174,7 +181,7 @@ async fn release_without_script(conn: &Connection, key: &Key, with_deferred: boo
         change.cmd("MULTI");
         let checked: Vec<Value> = check.ignore_errors().query(raw)?;
         // Always run the transaction: even an empty one clears the `WATCH`.
-        if is_unchanged(&checked, &expected, deferred_id.as_deref()) {
+        if is_unchanged(&checked, &expected, deferred_id.as_deref()) && watch_copied(raw, deferred, &copied)? {
             change.cmd("DEL").arg(key);
             if with_deferred {
                 change.cmd("DEL").arg(deferred);
@@ -189,6 +196,18 @@ async fn release_without_script(conn: &Connection, key: &Key, with_deferred: boo
         responses.into_iter().map(|response| conn.check(response)).collect::<Result<Vec<Value>, Error>>()?;
     // `EXEC` returns nil if a watched key changed.
     Ok(responses.last().is_some_and(|result| list(result).iter().any(|removed| number(removed) == Some(1))))
+}
+
+/// Watches a deferred add, and returns whether it still has the version of its copy.
+fn watch_copied(raw: &mut Socket, hash: &str, copied: &str) -> RedisResult<bool> {
+    if copied.is_empty() {
+        return Ok(true);
+    }
+    let mut read = Pipeline::new();
+    read.cmd("WATCH").arg(hash).cmd("HMGET").arg(hash).arg(&versions::FIELDS);
+    let (_, fields): (Value, Value) = read.ignore_errors().query(raw)?;
+    let fields = std::array::from_fn(|index| list(&fields).get(index).and_then(text));
+    Ok(versions::content_version(fields.each_ref().map(Option::as_deref)) == copied)
 }
 
 fn is_unchanged(responses: &[Value], expected: &Expected, deferred_id: Option<&str>) -> bool {

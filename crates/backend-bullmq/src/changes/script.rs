@@ -34,6 +34,7 @@ macro_rules! source {
             include_str!("../scripts/job_fields.lua"),
             include_str!("../scripts/layout.lua"),
             include_str!("../scripts/links.lua"),
+            include_str!("../scripts/versions.lua"),
             include_str!("../scripts/unchanged.lua"),
             $(include_str!(concat!("../scripts/", $name)),)+
         )

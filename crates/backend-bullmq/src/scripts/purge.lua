@@ -31,11 +31,12 @@ end
 
 local function read_job(id)
   local hash = base .. id
-  local fields = redis.pcall('HMGET', hash, 'deid', 'parentKey', 'rjk', 'timestamp', 'processedOn', 'finishedOn', 'data')
+  local fields = redis.pcall('HMGET', hash, 'deid', 'parentKey', 'rjk', 'timestamp', 'processedOn', 'finishedOn', 'data', 'name', 'opts',
+    'priority', 'delay')
   local job = {id = id, key = fields[1] and redis.pcall('GET', base .. 'de:' .. fields[1]) == id and fields[1]}
   local facts = job.key and redis.call('HGETALL', base .. 'dn:' .. job.key) or {}
   job.has_deferred_add = #facts > 0
-  for index = 4, 7 do table.insert(facts, fields[index] or '') end
+  for index = 4, 11 do table.insert(facts, fields[index] or '') end
   job.version = redis.sha1hex(table.concat(facts, ' '))
   if mode == 'drain' then
     job.is_needed = job.has_deferred_add or is_awaited(hash, fields[2]) or continues_schedule(id, fields[3])
@@ -89,18 +90,28 @@ function steps.remove()
   return outcomes
 end
 
--- The mode is the library. Arguments: the schedule's ID, then the other names that the IDs of its jobs can contain.
+-- The mode is the library. Arguments: a JSON object with the copy's version for each saved job, the schedule's ID, then the other names
+-- that the IDs of its jobs can contain. Returns 'changed' unless exactly the saved jobs would be deleted.
 function steps.schedule()
-  local next_at = redis.call('ZSCORE', base .. 'repeat', ARGV[3])
+  local copies, next_runs = cjson.decode(ARGV[3]), {}
+  local next_at = redis.call('ZSCORE', base .. 'repeat', ARGV[4])
   if not next_at then return 'stale' end
-  redis.call('ZREM', base .. 'repeat', ARGV[3])
-  redis.call('DEL', base .. 'repeat:' .. ARGV[3])
-  for index = 3, #ARGV do
+  for index = 4, #ARGV do
     local id = table.concat({'repeat', ARGV[index], next_at}, ':')
-    if unlist(id, 'delayed') then
-      delete_job(read_job(id))
-      if mode == 'bullmq' then redis.call('XADD', base .. 'events', '*', 'event', 'removed', 'jobId', id, 'prev', 'delayed') end
+    if redis.call('ZSCORE', base .. 'delayed', id) then
+      if not copies[id] or not matches_copy(base, {id = id, copy = copies[id]}) then return 'changed' end
+      next_runs[id] = true
     end
+  end
+  for id in pairs(copies) do
+    if not next_runs[id] then return 'changed' end
+  end
+  redis.call('ZREM', base .. 'repeat', ARGV[4])
+  redis.call('DEL', base .. 'repeat:' .. ARGV[4])
+  for id in pairs(next_runs) do
+    unlist(id, 'delayed')
+    delete_job(read_job(id))
+    if mode == 'bullmq' then redis.call('XADD', base .. 'events', '*', 'event', 'removed', 'jobId', id, 'prev', 'delayed') end
   end
   return 'applied'
 end

@@ -18,8 +18,8 @@ local function link_refusal(job)
 end
 
 local outcomes, removed, from_list, from_set = {}, {}, '', ''
-for first = 4, #ARGV, 5 do
-  local job, refusal = planned_job(first), nil
+for first = 4, #ARGV, 7 do
+  local job, refusal = planned_removal(first), nil
   refusal, job.from, job.direction = removal_refusal(base, job, depth)
   refusal = refusal or link_refusal(job)
   table.insert(outcomes, refusal or 'applied')

@@ -3,8 +3,8 @@
 -- ARGV: list entries to search from each end, then the prefix and the planned job for each job, parents first
 -- Returns 'applied', 'stale' or the name of a refusal.
 local depth, jobs, planned = tonumber(ARGV[1]), {}, {}
-for first = 2, #ARGV, 6 do
-  local job = planned_job(first + 1)
+for first = 2, #ARGV, 8 do
+  local job = planned_removal(first + 1)
   job.base, job.hash = ARGV[first], ARGV[first] .. job.id
   table.insert(jobs, job)
   planned[job.hash] = true

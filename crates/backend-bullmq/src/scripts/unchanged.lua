@@ -5,6 +5,13 @@ local function planned_job(first)
   return {id = ARGV[first], state = ARGV[first + 1], version = ARGV[first + 2], started = ARGV[first + 3], digest = ARGV[first + 4]}
 end
 
+-- Works like `planned_job`, for the seven arguments of `removal_args`.
+local function planned_removal(first)
+  local job = planned_job(first)
+  job.copy, job.deferred_copy = ARGV[first + 5], ARGV[first + 6]
+  return job
+end
+
 -- Returns whether a key holds a job, or a fragment that a library wrote after the job had been deleted. See also `job_hash.rs`.
 local function is_job(hash, is_listed)
   local fields = redis.pcall('HMGET', hash, 'timestamp', 'name', 'opts')
@@ -30,13 +37,35 @@ local function keys_of_job(hash)
   return keys
 end
 
+-- Hashes a planned job's content at most once.
+local function has_content(hash, job, expected)
+  if expected == '' then return true end
+  job.content = job.content or content_version(hash)
+  return version_matches(job.content, expected)
+end
+
+-- Returns whether a job is still as it was saved. `job.copy` has the version of its content, and its score if it was delayed.
+local function matches_copy(base, job)
+  local content, score = string.match(job.copy, '^(%x*) ?(.*)$')
+  return has_content(base .. job.id, job, content)
+    and (score == '' or tonumber(score) == tonumber(redis.call('ZSCORE', base .. 'delayed', job.id) or ''))
+end
+
+-- Returns whether removing a job would delete a deferred add that the plan lacks, or that is newer than its copy.
+local function has_newer_deferred_add(base, job)
+  local key = redis.call('HMGET', base .. job.id, 'deid')[1]
+  if not key or redis.call('GET', base .. 'de:' .. key) ~= job.id then return false end
+  local version, exists = content_version(base .. 'dn:' .. key)
+  return exists and not version_matches(version, job.deferred_copy)
+end
+
 -- Returns whether a job's hash is still as it was read. The caller checks the job's state.
 local function is_unchanged(hash, job)
   local exists = redis.call('EXISTS', hash) == 1
   if job.state == 'gone' or not exists then return job.state == 'gone' and not exists end
   local now = redis.call('HMGET', hash, 'timestamp', 'finishedOn', 'processedOn')
   return (now[2] or now[1] or '0') == job.version and (string.match(now[3] or '', '^%d+$') or '0') == job.started
-    and (job.digest == '' or redis.sha1hex(redis.call('HMGET', hash, 'data')[1] or '') == job.digest)
+    and has_content(hash, job, job.digest)
 end
 
 -- Looks for a job in the collections of its state, or in all of them if it had none. Returns the name of the one that has the job, and
@@ -66,13 +95,15 @@ end
 
 -- Returns why a job cannot be removed, as far as both libraries agree. Otherwise returns nil and the results of `locate`.
 local function removal_refusal(base, job, depth)
-  if not is_unchanged(base .. job.id, job) then return 'stale' end
+  if not is_unchanged(base .. job.id, job) or not matches_copy(base, job) then return 'stale' end
   if job.state ~= 'gone' and not is_job(base .. job.id, job.state ~= 'in-no-list') then return 'not-a-job' end
   if redis.call('EXISTS', base .. job.id .. ':lock') == 1 then return 'locked' end
   local from, direction = locate(base, job, depth)
   -- The caller has searched the whole list for a job that is in no list, and nothing can return such a job to one.
   if job.state == 'in-no-list' then return from and from ~= 'too-deep' and 'stale' or nil end
   if not from or from == 'too-deep' then return from or 'stale' end
+  -- Producers keep deferring adds after the job's worker has died.
+  if from == 'active' and has_newer_deferred_add(base, job) then return 'stale' end
   return nil, from, direction
 end
 

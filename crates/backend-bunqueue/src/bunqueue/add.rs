@@ -21,7 +21,7 @@ pub async fn work_versions(client: &Client, jobs: &[Job]) -> Result<Vec<String>,
 }
 
 fn work_version(job: &Job) -> String {
-    format!("{} {:?} {:?}", job.id, job.added_at, job.data_digest())
+    format!("{:?}", (&job.queue, &job.id, &job.name, job.added_at, job.data_digest()))
 }
 
 pub(super) fn may_delete(request: &AddRequest, job: &Job) -> bool {

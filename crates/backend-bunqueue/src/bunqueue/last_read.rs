@@ -5,7 +5,7 @@
 use crate::checked::{Checkpoint, outdated};
 use crate::packed::{PackedRecord, pack, record_in};
 use crate::response::Response;
-use crate::{Client, parse};
+use crate::{Client, copies, parse};
 use onceover_backend::saved::{amend_copy, record_unchecked};
 use onceover_backend::{Error, Job, JobState};
 use serde_json::{Value, json};
@@ -35,8 +35,14 @@ pub async fn execute(
     Ok((executed.response, records))
 }
 
-/// Sends a `command` that removes the job `checked`, and amends the job's saved copy if something else was removed.
-pub async fn remove(client: &Client, since: Checkpoint, checked: &Job, command: &Value) -> Result<Response, Error> {
+/// Sends a `command` that removes the job `checked`, which had this `record`. Amends the job's saved copy if something else was removed.
+pub async fn remove(
+    client: &Client,
+    since: Checkpoint,
+    checked: &Job,
+    record: &Value,
+    command: &Value,
+) -> Result<Response, Error> {
     let (response, mut records) = execute(client, since, &pack(command), Some(&checked.id)).await?;
     let is_removed = response.as_ref().is_ok_and(|response| response["data"]["removed"] != false);
     if !is_removed {
@@ -48,15 +54,10 @@ pub async fn remove(client: &Client, since: Checkpoint, checked: &Job, command: 
         return Ok(response);
     };
     found.record["state"] = state_at_removal(checked, &found.record).as_str().into();
-    if parse::job(&found.record).is_some_and(|job| !is_same_version(&job, checked)) {
+    if copies::version(&found.record) != copies::version(record) {
         amend_copy(checked, client.copy_of(found).await);
     }
     Ok(response)
-}
-
-fn is_same_version(job: &Job, checked: &Job) -> bool {
-    (job.added_at, job.priority, job.runs_at) == (checked.added_at, checked.priority, checked.runs_at)
-        && job.may_have_data_of(checked)
 }
 
 fn state_at_removal(checked: &Job, record: &Value) -> JobState {

@@ -84,12 +84,13 @@ async fn remove(client: &Client, request: &AddRequest, owner: &Job) -> Result<bo
             _ => Ok(false),
         };
     }
-    let Some(current) = read_job(client, &owner.id).await?.filter(|job| may_delete(request, job)) else {
+    let record = client.record(&owner.id).await?.unwrap_or_default();
+    let Some(current) = parse::job(&record).filter(|job| may_delete(request, job)) else {
         return Ok(false);
     };
     let checkpoint = client.connection().checkpoint();
     let cancel = json!({ "cmd": "Cancel", "id": owner.id });
-    let Err(rejection) = last_read::remove(client, checkpoint, &current, &cancel).await? else {
+    let Err(rejection) = last_read::remove(client, checkpoint, &current, &record, &cancel).await? else {
         return Ok(true);
     };
     // After a database error, the job may be gone all the same.

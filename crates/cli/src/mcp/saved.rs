@@ -28,7 +28,7 @@ impl McpServer {
             ));
         }
         let sent = plan.apply(&copies, &|_, _| {}).await;
-        self.recorder.as_deref().inspect(|recorder| recorder.record_omitted(sent.omitted()));
+        self.recorder.as_deref().inspect(|recorder| recorder.record_bring_back(&sent));
         match &sent.error {
             Some(error) => Err(self.with_receipt(format!("{} {error}", sent.message()))),
             None if sent.added == 0 || sent.is_partial => Err(self.with_receipt(sent.message())),
@@ -42,6 +42,7 @@ impl McpServer {
             Some((job, true)) => {
                 let call = json!({ "queue": job.queue.to_string(), "change": self.archive.change });
                 response += &format!("\nA copy was saved. To bring it back:\n  replay_add {call}");
+                response.extend(text::tied_note(&self.archive).map(|tied| format!("\n{tied}")));
             }
             Some((_, false)) => response += "\nA copy was saved. To read it, call show_job with removed.",
             None => {}

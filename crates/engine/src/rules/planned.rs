@@ -14,12 +14,13 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 
 impl Job {
-    /// Returns a value that changes with the job's state, its attempts, its payload and whether it has a deferred add.
+    /// Returns a value that changes with the job's state, attempts, payload, priority and due time, and with whether it has a deferred add.
     pub fn version(&self, now: Timestamp) -> u64 {
         let mut hasher = DefaultHasher::new();
         let times = [Some(self.created_at), self.started_at, self.completed_at].map(|at| at.map(|at| at.0));
         (self.state_name(now).as_str(), self.attempts, times, self.fingerprint, self.has_deferred_add())
             .hash(&mut hasher);
+        (self.priority, self.run_at.0).hash(&mut hasher);
         hasher.finish()
     }
 

@@ -56,6 +56,7 @@ pub fn describe(core: &CoreView<'_>, job: &Job) -> backend::Job {
         progress: (state == JobState::Active).then(|| job.progress.to_string().into()),
         data: Content::not_loaded(None),
         truncated_digest: None,
+        copied: None,
         links: RowLinks {
             depends_on: job.depends_on().iter().map(ToString::to_string).collect(),
             repeats: job.repeats(),

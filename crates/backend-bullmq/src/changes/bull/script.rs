@@ -14,6 +14,7 @@ pub fn source(script: &str) -> String {
     [
         include_str!("../../scripts/access.lua"),
         include_str!("../../scripts/job_fields.lua"),
+        include_str!("../../scripts/versions.lua"),
         include_str!("../../scripts/unchanged.lua"),
         include_str!("scripts/shared.lua"),
         script,

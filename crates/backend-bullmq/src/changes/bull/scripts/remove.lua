@@ -2,8 +2,8 @@
 -- ARGV: as for BullMQ's `remove.lua`
 -- Returns "applied", "stale", "locked" or "too-deep" for each job.
 local outcomes = {}
-for first = 4, #ARGV, 5 do
-  local job = planned_job(first)
+for first = 4, #ARGV, 7 do
+  local job = planned_removal(first)
   local refusal, from, direction = removal_refusal(base, job, tonumber(ARGV[2]))
   table.insert(outcomes, refusal or 'applied')
   if direction then write('LREM', base .. from, direction, job.id) elseif from then write('ZREM', base .. from, job.id) end
