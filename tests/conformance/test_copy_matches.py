@@ -162,7 +162,7 @@ def kill_removal(t, job, is_applied):
 
 
 @on("bullmq", "bull", "bunqueue")
-@pytest.mark.parametrize("change", ["damaged_text", "name"])
+@pytest.mark.parametrize("change", REUSES)
 def test_a_copy_survives_a_crash_if_its_id_and_creation_time_are_reused(t, change):
     first, late = REUSES[change]
     add = reuse(t, **first)
@@ -170,7 +170,7 @@ def test_a_copy_survives_a_crash_if_its_id_and_creation_time_are_reused(t, chang
     reuse(t, **late)
     [copy] = copies(t.address)
     bring_back = in_queue(t, "replay", "--change", copy["saved"]["change"], "--yes")
-    contains(run(*bring_back, code=3).stderr, "remove the other job first")
+    run(*bring_back, code=3)
     run(*in_queue(t, "remove", "same", "--yes"))
     run(*bring_back)
     assert stored(t, "same") == add

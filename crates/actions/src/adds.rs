@@ -37,7 +37,7 @@ impl AddReport {
             (Loss::Owner(id) | Loss::OwnerUnderRule(id), Decision::Replaced) if result.replaced.is_none() => {
                 Some(describe_owner(id))
             }
-            (Loss::DeferredAdd(_), Decision::Deferred | Decision::DeferredUpdated) => {
+            (Loss::DeferredAdd(_), _) if result.overwrote_deferred_add => {
                 Some(" The earlier deferred add was overwritten.".to_owned())
             }
             (Loss::FinishedJob(_, state, _), Decision::Created | Decision::Replaced) => {

@@ -128,6 +128,7 @@ impl Client {
             Ok(response) if response["data"]["removed"] == false => Outcome::Stale,
             Ok(_) => Outcome::Applied,
             Err(rejection) if rejection.is_unexpected_deletion() => Outcome::Stale,
+            Err(rejection) if rejection.is_storage_error() => return Err(rejection.into_write_error()),
             Err(rejection) => Outcome::Refused(Error::from(rejection).message),
         })
     }

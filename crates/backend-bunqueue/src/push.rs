@@ -1,7 +1,7 @@
 //! Builds and sends the `PUSH` command of an add or a replay.
 
 use crate::edit::merged;
-use crate::response::Response;
+use crate::response::{Rejection, Response};
 use crate::{Client, ServerKind, parse};
 use bytes::{BufMut, Bytes, BytesMut};
 use onceover_backend::{
@@ -180,7 +180,7 @@ pub(crate) fn push_result(response: Response) -> Result<Option<Value>, Error> {
             "The add was rejected, because the job that holds the key is no longer waiting. The key's TTL was reset.",
         )),
         Err(rejection) if rejection.is_unexpected_deletion() => Ok(None),
-        response => Ok(Some(response?)),
+        response => response.map(Some).map_err(Rejection::into_write_error),
     }
 }
 

@@ -30,6 +30,20 @@ impl Rejection {
         self.reason.contains("(extended TTL)")
     }
 
+    /// Returns whether bunqueue's database has failed, possibly after it committed the change.
+    pub(crate) fn is_storage_error(&self) -> bool {
+        self.reason == "Internal server error"
+    }
+
+    /// Converts the rejection of a change.
+    pub(crate) fn into_write_error(self) -> Error {
+        if !self.is_storage_error() {
+            return self.into();
+        }
+        let message = "The broker reported an internal server error, so the change may or may not have been applied. Check its database.";
+        Error::new(ErrorKind::Unconfirmed, message)
+    }
+
     /// Returns whether `mayDelete` has stopped an add or a removal.
     pub fn is_unexpected_deletion(&self) -> bool {
         use onceover_engine::api::rejection::Rejection::{UnexpectedDeletion, UnexpectedRemoval};

@@ -7,8 +7,8 @@ use crate::{Backend, BoxFuture, ErrorKind, Guarded, Job, Result};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CopyMatch {
     Same,
-    /// A job has its ID and creation time, but another name or payload. A program can set both itself, so this can be the edited job or
-    /// a new one.
+    /// A job has its ID and creation time, but differs from the copy. A program can set both itself, so this can be the edited job or a
+    /// new one.
     Ambiguous,
     Absent,
 }
@@ -37,7 +37,12 @@ impl Guarded {
         Box::pin(async move {
             let job = Job { queue: self.queue_of_copy(&copy.job.queue), ..copy.job.clone() };
             if !copy.is_deferred_add {
-                return Ok(self.read_copy(&job).await?.map_or(CopyMatch::Absent, |now| self.match_copy(&job, &now)));
+                let Some(current) = self.read_copy(&job).await? else { return Ok(CopyMatch::Absent) };
+                let has_other_options = current.options != copy.options && !self.has_unique_id(&current);
+                return Ok(match self.match_copy(&job, &current) {
+                    CopyMatch::Same if has_other_options => CopyMatch::Ambiguous,
+                    found => found,
+                });
             }
             let key = match self.key(&job.queue.to_string(), job.key.as_deref().unwrap_or_default()).await {
                 // The queue no longer exists.
@@ -46,7 +51,7 @@ impl Guarded {
             };
             let Some(key) = key.filter(|key| key.has_deferred_add) else { return Ok(CopyMatch::Absent) };
             let deferred = self.read(self.backend.read_deferred_add(&crate::deletions::of_key(&key))).await?;
-            let is_same = deferred.is_some_and(|now| now.job.may_have_work_of(&job));
+            let is_same = deferred.is_some_and(|now| now.job.may_have_work_of(&job) && now.options == copy.options);
             Ok(if is_same { CopyMatch::Same } else { CopyMatch::Absent })
         })
     }

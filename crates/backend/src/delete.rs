@@ -182,12 +182,18 @@ impl Guarded {
             Ok(Some(added)) => added,
             not_added => return saved.settle_together(jobs.len(), not_added.map(|_| Outcome::Stale)).map(|_| None),
         };
-        if has_leftover {
-            jobs.pop();
-        }
+        let leftover = if has_leftover { jobs.pop() } else { None };
+        // A broker's response has the same decision for the first deferred add and a later one. The owner can have changed meanwhile.
+        let had_deferred_add = jobs.iter().any(|job| job.id == added.job && job.links.has_deferred_add);
+        added.overwrote_deferred_add = added.decision == Decision::DeferredUpdated
+            || (added.decision == Decision::Deferred && had_deferred_add && !self.system().is_on_redis());
         let mut outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome_of_add(job, &added)).collect();
-        if has_leftover && let Ok(remaining) = self.deferred_add_of(plan).await {
-            outcomes.push(if remaining.is_some() { Outcome::Stale } else { Outcome::Applied });
+        if let Some(leftover) = leftover
+            && let Ok(remaining) = self.read(self.backend.read_deferred_add(&leftover)).await
+        {
+            let copied = leftover.copied.and_then(|copied| copied.deferred_add);
+            let is_kept = remaining.is_some_and(|remaining| Some(remaining.version) == copied);
+            outcomes.push(if is_kept { Outcome::Stale } else { Outcome::Applied });
         }
         if let Some(id) = &added.replaced
             && jobs.iter().all(|job| job.id != *id)
@@ -219,8 +225,8 @@ pub(crate) struct WorkAtRisk {
 
 fn outcome_of_add(job: &Job, added: &AddResult) -> Outcome {
     match (job.state, &added.decision) {
-        (JobState::Gone, Decision::Deferred | Decision::DeferredUpdated)
-        | (JobState::Failed, Decision::Created | Decision::Replaced) => Outcome::Applied,
+        (JobState::Gone, _) if added.overwrote_deferred_add => Outcome::Applied,
+        (JobState::Failed, Decision::Created | Decision::Replaced) => Outcome::Applied,
         _ if added.replaced.as_ref() == Some(&job.id) => Outcome::Applied,
         (_, Decision::Replaced) if added.replaced.is_none() => Outcome::Applied,
         (_, Decision::Unknown) => Outcome::Unknown(String::new()),

@@ -31,8 +31,8 @@ impl Saved {
         store.record_progress(applied.count() as u64);
     }
 
-    /// Deletes the copies, because their removal was not sent.
-    pub(crate) fn discard(self) {
+    /// Deletes the copies, because their removal was not applied.
+    pub fn discard(self) {
         if let Some(store) = self.store {
             store.settle(self.copies.into_iter().map(|(_, copy)| (copy, Fate::Kept)).collect());
         }

@@ -191,7 +191,7 @@ impl UnstartedBroker {
         let report = move |called| {
             let command = Box::new(Command::Webhook(called));
             // If the core has stopped, the result is not counted.
-            let _ = to_core.send(Message::Execute { command, respond_to: oneshot::channel().0 });
+            let _ = to_core.send(Message::Execute { command, condition: None, respond_to: oneshot::channel().0 });
         };
         let dispatcher = WebhookDispatcher::new(runtime.handle().clone(), Arc::new(report), config.webhooks);
         core.publisher.dispatcher = Some(dispatcher);

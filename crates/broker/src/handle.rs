@@ -218,7 +218,7 @@ impl BrokerHandle {
     /// commands started together share a commit.
     pub fn submit(&self, command: Command) -> impl Future<Output = CallResponse> + Send + use<> {
         let (respond_to, responded) = oneshot::channel();
-        self.sent(Message::Execute { command: self.with_keys(command), respond_to }, responded)
+        self.sent(Message::Execute { command: self.with_keys(command), condition: None, respond_to }, responded)
     }
 
     /// Works like [`BrokerHandle::execute`] for an HTTP client, and also returns the result of `map_record` for each add. Splits a batch into chunks,
@@ -291,7 +291,7 @@ impl BrokerHandle {
         self.0.listener.config.replay_claims.claim(seq)
     }
 
-    fn with_keys(&self, mut command: Command) -> Box<Command> {
+    pub(crate) fn with_keys(&self, mut command: Command) -> Box<Command> {
         self.0.listener.config.rule_cache.assign_command_keys(&mut command);
         Box::new(command)
     }
@@ -305,7 +305,7 @@ impl BrokerHandle {
         admit_tunneled(&self.0.listener, addrs, token)
     }
 
-    fn sent(
+    pub(crate) fn sent(
         &self,
         message: Message,
         responded: oneshot::Receiver<CallResponse>,

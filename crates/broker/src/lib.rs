@@ -7,6 +7,7 @@
 pub mod add_log;
 mod broker;
 pub mod common;
+mod conditional;
 pub mod core;
 mod data_file;
 mod demo;

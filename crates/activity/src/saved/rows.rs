@@ -108,7 +108,8 @@ impl Selection {
         same_queue.queues.retain(|queue| queue.name == job.copy.job.queue);
         format!(
             "EXISTS (SELECT 1 FROM jobs WHERE queue IN ({}) AND id = checked.id AND added_at IS checked.added_at AND data = checked.data
-             AND name = checked.name AND {STATUS} IN ('removed', 'absent') AND (replays = 0 OR number > checked.number))",
+             AND name = checked.name AND options = checked.options
+             AND {STATUS} IN ('removed', 'absent') AND (replays = 0 OR number > checked.number))",
             same_queue.queue_numbers()
         )
     }

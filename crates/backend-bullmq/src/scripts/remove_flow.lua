@@ -24,8 +24,12 @@ for _, job in ipairs(jobs) do
     if not planned[child] and redis.pcall('HMGET', child, 'parentKey')[1] == job.hash then return 'stale' end
   end
 end
-local denied = denial(KEYS[1] .. 'meta', 'DEL XADD LREM ZREM')
-if denied then return denied end
+local allowed = {}
+for _, job in ipairs(jobs) do
+  local denied = not allowed[job.base] and denial(job.base .. 'meta', 'DEL XADD LREM ZREM')
+  if denied then return denied end
+  allowed[job.base] = true
+end
 
 for index = #jobs, 1, -1 do
   local job = jobs[index]

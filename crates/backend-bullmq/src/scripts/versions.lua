@@ -12,9 +12,9 @@ local function version_matches(version, expected)
   return string.sub(version, 1, #expected) == expected
 end
 
--- Identifies a hash together with its content. Returns nil if it has no payload.
+-- Identifies a hash together with its content and delay. Returns nil if it has no payload.
 local function work_version(hash)
   local version, has_payload = content_version(hash)
-  return has_payload and redis.sha1hex(hash .. version) or nil
+  return has_payload and redis.sha1hex(hash .. version .. (redis.call('HMGET', hash, 'delay')[1] or '')) or nil
 end
 

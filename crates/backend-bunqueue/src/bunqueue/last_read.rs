@@ -44,8 +44,11 @@ pub async fn remove(
     command: &Value,
 ) -> Result<Response, Error> {
     let (response, mut records) = execute(client, since, &pack(command), Some(&checked.id)).await?;
-    let is_removed = response.as_ref().is_ok_and(|response| response["data"]["removed"] != false);
-    if !is_removed {
+    let may_be_removed = match &response {
+        Ok(response) => response["data"]["removed"] != false,
+        Err(rejection) => rejection.is_storage_error(),
+    };
+    if !may_be_removed {
         return Ok(response);
     }
     // The rate limit can refuse only the read, and PostgreSQL can run it after the removal.

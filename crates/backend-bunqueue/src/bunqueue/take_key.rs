@@ -120,7 +120,7 @@ impl Transfer<'_> {
                     return Ok(Batch::Rejected);
                 }
                 self.remove_placeholder(&placeholder).await;
-                return Err(rejection.clone().into());
+                return Err(rejection.clone().into_write_error());
             }
         };
         let id = parse::string(&ids[2]).unwrap_or_default();

@@ -233,7 +233,7 @@ impl<S: Storage> Core<S> {
     fn defer(&mut self, now: Timestamp, message: Message, turn: &mut Turn) {
         let is_http = matches!(message, Message::Http { .. });
         match message {
-            Message::Execute { command, respond_to } | Message::Http { command, respond_to, .. }
+            Message::Execute { command, respond_to, .. } | Message::Http { command, respond_to, .. }
                 if self.has_timed_out(now, turn) =>
             {
                 self.last_call_id += 1;

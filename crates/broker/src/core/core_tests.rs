@@ -161,7 +161,7 @@ fn a_failed_commit_undoes_its_turn_and_notifies_all_clients() {
     harness.request(vec![push("kept")]);
     harness.disk.fail_next_commit(CommitFailure::DiskFull);
     let (respond_to, mut responded) = oneshot::channel();
-    let act = Message::Execute { command: Box::new(push("acted")), respond_to };
+    let act = Message::Execute { command: Box::new(push("acted")), condition: None, respond_to };
     let ping = CoreRequest::Ping;
     let frames = harness.frames(vec![CoreRequest::Engine(push("lost")), ping]);
     let end = harness.turn(vec![frames, act]).unwrap();
@@ -184,7 +184,7 @@ fn a_failed_commit_undoes_its_turn_and_notifies_all_clients() {
     let write_error = |harness: &mut Harness| harness.view(|core| core.write_error.map(str::to_owned));
     assert!(write_error(&mut harness).is_some_and(|reason| reason.starts_with("cannot write to")));
     let (respond_to, _) = oneshot::channel();
-    harness.turn(vec![Message::Execute { command: Box::new(push("later")), respond_to }]).unwrap();
+    harness.turn(vec![Message::Execute { command: Box::new(push("later")), condition: None, respond_to }]).unwrap();
     assert_eq!(write_error(&mut harness), None, "a commit that went well ends it");
 }
 
@@ -248,7 +248,7 @@ fn the_first_subscriber_gets_the_duplicates_of_its_own_turn() {
 fn ui_commands_are_visible_to_the_next_view() {
     let mut harness = Harness::new(EngineConfig::default());
     let (respond_to, mut responded) = oneshot::channel();
-    harness.turn(vec![Message::Execute { command: Box::new(push("a")), respond_to }]).unwrap();
+    harness.turn(vec![Message::Execute { command: Box::new(push("a")), condition: None, respond_to }]).unwrap();
     let CallResponse { reply, revision, add_seq, .. } = responded.try_recv().unwrap();
     assert!(matches!(reply, Ok(Reply::Added(_))));
     assert_eq!((revision, add_seq), (harness.core.revision(), Some(harness.core.add_log().newest_seq())));
@@ -382,7 +382,7 @@ fn a_large_payload_takes_several_turns_and_keeps_command_order() {
     let requests = [push("a"), push_long("b"), Command::Query(Query::Count { queue: "q".into() })];
     let mut messages = vec![harness.frames(requests.into_iter().map(CoreRequest::Engine).collect())];
     let (respond_to, mut responded) = oneshot::channel();
-    messages.push(Message::Execute { command: Box::new(push_long("c")), respond_to });
+    messages.push(Message::Execute { command: Box::new(push_long("c")), condition: None, respond_to });
     let mut received = Vec::new();
     for _ in 0..6 {
         harness.core.turn(Timestamp(harness.now), &mut messages, &mut harness.outbox).unwrap();

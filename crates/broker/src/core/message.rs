@@ -10,6 +10,7 @@ use crate::outbox::{Outbox, ReplySender};
 use crate::webhook::body::RaisedAlert;
 use onceover_engine::api::command::Command;
 use onceover_engine::api::effects::AddRecord;
+use onceover_engine::api::rejection::Rejection;
 use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::ConnId;
 use onceover_engine::time::Timestamp;
@@ -22,6 +23,9 @@ use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
 /// A read-only query that the core runs between two turns.
 pub type View = Box<dyn FnOnce(&CoreView<'_>) + Send>;
+
+/// Decides on the core's thread whether a command may run.
+pub type Condition = Box<dyn Fn(&CoreView<'_>) -> bool + Send>;
 
 pub enum Message {
     /// A client has connected.
@@ -43,6 +47,7 @@ pub enum Message {
     /// A command from the UI.
     Execute {
         command: Box<Command>,
+        condition: Option<Condition>,
         /// Receives the response after the commit.
         respond_to: oneshot::Sender<CallResponse>,
     },
@@ -96,6 +101,17 @@ pub struct CallResponse {
     pub add_seq: Option<u64>,
     /// The decision for each add. Only set for HTTP requests.
     pub decided: Vec<AddRecord>,
+}
+
+impl CallResponse {
+    pub(crate) fn unmet_condition(revision: u64) -> CallResponse {
+        CallResponse {
+            reply: Ok(Reply::Rejected(Rejection::UnexpectedRemoval)),
+            revision,
+            add_seq: None,
+            decided: Vec::new(),
+        }
+    }
 }
 
 /// Opens the next core, on the core's thread, after the previous database is closed. An error stops the broker.

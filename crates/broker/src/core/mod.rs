@@ -298,7 +298,11 @@ impl<S: Storage> Core<S> {
                 self.change_log(0, AddLog::clear);
                 turn.end.changed = true;
             }
-            Message::Execute { command, respond_to } | Message::Http { command, respond_to, .. } => {
+            Message::Execute { condition: Some(condition), respond_to, .. } if !condition(&self.view(now)) => {
+                // The caller may have stopped waiting.
+                let _ = respond_to.send(CallResponse::unmet_condition(self.revision));
+            }
+            Message::Execute { command, respond_to, .. } | Message::Http { command, respond_to, .. } => {
                 self.last_call_id += 1;
                 let call = self.last_call_id;
                 self.calls.insert(call, respond_to);

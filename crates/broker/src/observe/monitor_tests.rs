@@ -26,7 +26,8 @@ fn request(query: Query) -> Value {
         Command::Push { add: Add::new(spec), replay_of: None }
     };
     let pause = Command::Queue(QueueCommand::Pause { queue: "b".into() });
-    let act = |command| Message::Execute { command: Box::new(command), respond_to: oneshot::channel().0 };
+    let act =
+        |command| Message::Execute { command: Box::new(command), condition: None, respond_to: oneshot::channel().0 };
     let (response, mut responded) = oneshot::channel();
     let view = move |core: &CoreView<'_>| response.send(query(core)).unwrap();
     let mut inbox = vec![act(add("a", 0, 0)), act(add("b", 3, 0)), act(add("b", 0, 9_000)), act(pause)];

@@ -30,7 +30,8 @@ impl Job {
             return self.version(now);
         };
         let mut hasher = DefaultHasher::new();
-        (self.version(now), &*deferred.spec.name, deferred.data.as_deref()).hash(&mut hasher);
+        let options = format!("{:?}", deferred.spec);
+        (self.version(now), options, &deferred.custom_id, deferred.data.as_deref()).hash(&mut hasher);
         hasher.finish()
     }
 

@@ -1,9 +1,8 @@
 //! Actions on an entire queue, executed with the same commands that clients use.
 
 use crate::core_backend::CoreRows;
-use crate::core_backend::side_effects::{excess_dead_letters, settle};
+use crate::core_backend::side_effects::{excess_dead_letters, save_and_execute};
 use crate::query::core_access::{execute, read_core};
-use onceover_actions::ui::RowSource;
 use onceover_actions::ui::queues::queue_gone;
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, DeadLetterCommand, DlqPatch, QueueCommand, StallPatch};
@@ -52,18 +51,15 @@ pub async fn configure(rows: &CoreRows, request: ConfigureQueue) -> Outcome {
         max_age: Some(config.dead_age_ms.map(ms)),
         max_entries: Some(config.dead_max),
     };
-    let queue = Arc::clone(&name);
-    let mut excess = read_core(broker, move |core| excess_dead_letters(core, &queue, config.dead_max as usize)).await?;
-    let mut message = format!("Saved the settings for {}.", code(&name));
-    if !excess.is_empty() {
-        message += &format!(" Removed {} above the new limit.", plural(excess.len() as u64, "dead letter"));
-    }
-    let saved = rows.backend().save_before_command(&mut excess).await?;
+    let message = format!("Saved the settings for {}.", code(&name));
+    let command = Command::DeadLetter(DeadLetterCommand::Configure { queue: Arc::clone(&name), patch });
     let dead_letter_result =
-        execute(broker, Command::DeadLetter(DeadLetterCommand::Configure { queue: Arc::clone(&name), patch })).await?;
-    settle(broker, saved, excess, dead_letter_result.is_ok()).await;
+        save_and_execute(rows, command, move |core| excess_dead_letters(core, &name, config.dead_max as usize)).await?;
     Ok(match stall_result.and(dead_letter_result) {
-        Ok(_) => done(message),
+        Ok((_, 0)) => done(message),
+        Ok((_, excess)) => {
+            done(format!("{message} Removed {} above the new limit.", plural(excess as u64, "dead letter")))
+        }
         Err(text) => refused(RefusalCode::NotPossible, text),
     })
 }

@@ -123,7 +123,7 @@ fn is_identical(core: &CoreView<'_>, job: &EngineJob, add: &Add) -> bool {
 /// Reads from an add's response whether one of its [`deletions`] has happened.
 fn outcome(job: &Job, response: &Value) -> Outcome {
     let is_deleted = match job.state {
-        JobState::Gone => response["duplicate"] == "keepLast",
+        JobState::Gone => response["duplicate"] == "keepLast" && response["id"] == job.id,
         JobState::Failed => response["ok"] == true && response["duplicate"].is_null(),
         _ => response["replaced"] == job.id,
     };

@@ -1,11 +1,12 @@
 //! Reads the links of bunqueue jobs, and removes a flow.
 
-use crate::core_backend::jobs::{apply_plan, describe};
-use crate::core_backend::read;
-use onceover_backend::{self as backend, FlowNode, Outcome, Result};
+use crate::core_backend::jobs::{describe, planned};
+use crate::core_backend::{read, write_error};
+use onceover_backend::{self as backend, Error, ErrorKind, FlowNode, Outcome, Result};
 use onceover_backend_bunqueue::flow_node;
 use onceover_broker::{BrokerHandle, CoreView};
-use onceover_engine::api::command::PlannedChange;
+use onceover_engine::api::command::{Command, JobCommand, PlannedChange, PlannedJob};
+use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::JobId;
 use onceover_views::query::limits::FLOW_JOBS_MAX;
 use std::collections::HashSet;
@@ -40,14 +41,21 @@ pub async fn dependents(broker: &BrokerHandle, ids: Vec<String>) -> Result<Vec<V
     .await
 }
 
+/// Removes nothing if any of the jobs has changed.
 pub async fn remove(broker: &BrokerHandle, jobs: &[backend::Job]) -> Result<Outcome> {
-    let planned = jobs.iter().map(|job| (&*job.id, &*job.version, true)).collect();
-    let outcomes = apply_plan(broker, PlannedChange::Remove, planned).await?;
-    Ok(match outcomes.iter().filter(|outcome| **outcome != Outcome::Applied).count() {
-        0 => Outcome::Applied,
-        kept => Outcome::Refused(format!(
-            "The flow changed during its removal. {kept} of its {} jobs were kept, and the others were removed.",
-            jobs.len()
-        )),
-    })
+    let plan: Vec<PlannedJob> = jobs.iter().map(|job| planned(&job.version, true)).collect::<Result<_>>()?;
+    let command = Command::Job(JobCommand::ApplyPlan { change: PlannedChange::Remove, jobs: plan.clone() });
+    let is_unchanged = move |core: &CoreView<'_>| {
+        plan.iter().all(|planned| {
+            core.engine
+                .job_by_generation(planned.generation)
+                .is_some_and(|job| job.version(core.now) == planned.version)
+        })
+    };
+    match broker.execute_if(command, is_unchanged).await.map_err(write_error)? {
+        None => Ok(Outcome::Stale),
+        Some(Reply::Cleaned(removed)) if removed.len() == jobs.len() => Ok(Outcome::Applied),
+        // This kind of error keeps the copies.
+        Some(_) => Err(Error::new(ErrorKind::Unconfirmed, "The broker did not remove all jobs of the flow.")),
+    }
 }

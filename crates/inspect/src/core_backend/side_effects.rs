@@ -1,14 +1,22 @@
-//! Finds the jobs that the engine deletes when the user fails a job or lowers a queue's dead letter limit.
+//! Finds and saves the jobs that the engine deletes when the user fails a job or lowers a queue's dead letter limit.
 
 use crate::core_backend::jobs::{describe, planned};
-use crate::core_backend::read;
+use crate::core_backend::{CoreRows, read};
+use crate::query::core_access::{check_reply, read_core};
+use onceover_actions::ui::RowSource;
 use onceover_backend::saved::Saved;
 use onceover_backend::{self as backend, Outcome};
 use onceover_broker::{BrokerHandle, CoreView};
+use onceover_engine::api::command::Command;
+use onceover_engine::api::reply::Reply;
 use onceover_engine::api::view::{JobOrder, JobsQuery, ScanAction};
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::model::job_state::JobState;
+use onceover_views::api::view::ApiError;
 use std::collections::{BTreeMap, HashSet};
+
+/// How often the jobs are saved while other clients keep changing them.
+const ATTEMPTS_MAX: usize = 5;
 
 /// Returns a queue's dead letters, except for the newest `kept`.
 pub fn excess_dead_letters(core: &CoreView<'_>, queue: &str, kept: usize) -> Vec<backend::Job> {
@@ -28,7 +36,19 @@ pub fn excess_dead_letters(core: &CoreView<'_>, queue: &str, kept: usize) -> Vec
     }
 }
 
-/// Returns the jobs with `removeOnFail` among this job and the ancestors that fail with it, and the dead letters that make room for the others.
+/// Returns the jobs that this job's deferred add replaces when it becomes a job.
+pub fn replaced_by_deferred_add<'a>(core: &CoreView<'a>, job: &Job) -> Vec<&'a Job> {
+    let Some(add) = job.rare().and_then(|rare| rare.deferred_add.as_deref()) else { return Vec::new() };
+    // The key can have another owner after a release.
+    let mut jobs = core.engine.deleted_by(core.now, add);
+    jobs.retain(|other| other.is_live() && other.state != StoredState::Active);
+    let same_id = add.custom_id.as_ref().and_then(|id| core.engine.job_by_id(id));
+    jobs.extend(same_id.filter(|other| other.state == StoredState::Failed));
+    jobs
+}
+
+/// Returns the jobs with `removeOnFail` among this job and the ancestors that fail with it, the dead letters that make room for the
+/// others, and the jobs that are [replaced](replaced_by_deferred_add).
 pub fn deleted_by_failure(core: &CoreView<'_>, job: &Job) -> Vec<backend::Job> {
     let mut deleted = Vec::new();
     let mut new_dead_letters: BTreeMap<&str, usize> = BTreeMap::new();
@@ -58,14 +78,54 @@ pub fn deleted_by_failure(core: &CoreView<'_>, job: &Job) -> Vec<backend::Job> {
         let limit = limit.map_or(core.engine.config().failed_max, |limit| limit as usize);
         deleted.extend(excess_dead_letters(core, queue, limit.saturating_sub(added)));
     }
+    for replaced in replaced_by_deferred_add(core, job) {
+        let row = describe(core, replaced);
+        if deleted.iter().all(|other| other.id != row.id) {
+            deleted.push(row);
+        }
+    }
     deleted
 }
 
+/// Saves the jobs that `find` returns, and runs `command` if they are still the same. Returns its reply and the number of those jobs, or
+/// the reason for a rejection.
+pub async fn save_and_execute(
+    rows: &CoreRows,
+    command: Command,
+    find: impl Fn(&CoreView<'_>) -> Vec<backend::Job> + Clone + Send + 'static,
+) -> Result<Result<(Reply, usize), String>, ApiError> {
+    let broker = &rows.broker;
+    for attempt in 1..=ATTEMPTS_MAX {
+        // While workers keep failing jobs, each failure evicts a dead letter without a copy anyway. That must not block the command.
+        let versions = move |jobs: &[backend::Job]| -> Vec<String> {
+            let compared = jobs.iter().filter(|job| attempt < ATTEMPTS_MAX || job.state != backend::JobState::Failed);
+            compared.map(|job| job.version.clone()).collect()
+        };
+        let mut jobs = read_core(broker, find.clone()).await?;
+        let count = jobs.len();
+        let expected = versions(&jobs);
+        let saved = rows.backend().save_before_command(&mut jobs).await?;
+        let find = find.clone();
+        let reply = broker.execute_if(command.clone(), move |core| versions(&find(core)) == expected).await;
+        let Some(reply) = reply.transpose() else {
+            saved.discard();
+            continue;
+        };
+        let reply = check_reply(broker, reply)?;
+        match &reply {
+            Ok(Reply::Cleaned(changed)) if changed.is_empty() => saved.discard(),
+            Ok(_) => settle(broker, saved, jobs).await,
+            Err(_) => saved.discard(),
+        }
+        return Ok(reply.map(|reply| (reply, count)));
+    }
+    Ok(Err("Nothing was deleted, because the affected jobs kept changing. Try again.".to_owned()))
+}
+
 /// Settles the copies of `jobs` after their command. A job that still exists may go in a later turn, so its copy is kept.
-pub async fn settle(broker: &BrokerHandle, saved: Saved, jobs: Vec<backend::Job>, is_applied: bool) {
+async fn settle(broker: &BrokerHandle, saved: Saved, jobs: Vec<backend::Job>) {
     let outcomes = read(broker, move |core| {
         let outcome = |job: &backend::Job| match planned(&job.version, false) {
-            _ if !is_applied => Outcome::Stale,
             Ok(job) if core.engine.job_by_generation(job.generation).is_none() => Outcome::Applied,
             _ => Outcome::Unknown(String::new()),
         };

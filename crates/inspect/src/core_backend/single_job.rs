@@ -1,8 +1,8 @@
 //! What the local broker adds to the planned changes of one job: more precise refusals, and marking a job as failed.
 
 use crate::core_backend::CoreRows;
-use crate::core_backend::jobs::{apply_plan, job_version};
-use crate::core_backend::side_effects::{deleted_by_failure, settle};
+use crate::core_backend::jobs::{job_version, planned};
+use crate::core_backend::side_effects::{deleted_by_failure, replaced_by_deferred_add, save_and_execute};
 use crate::jobs::actions::job_gone;
 use crate::jobs::allowed::{key_taken_by, refusal};
 use crate::query::core_access::read_core;
@@ -10,7 +10,8 @@ use onceover_actions::saved::text::forecast;
 use onceover_actions::ui::{self, RowSource};
 use onceover_backend as backend;
 use onceover_broker::CoreView;
-use onceover_engine::api::command::PlannedChange;
+use onceover_engine::api::command::{Command, JobCommand, PlannedChange};
+use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Job;
 use onceover_views::api::result::{Outcome, done, refused};
@@ -34,14 +35,17 @@ pub(super) fn explain_skipped(core: &CoreView<'_>, action: Action, id: &JobId, r
 pub async fn preview_failure(rows: &CoreRows, id: String) -> Result<JobsPreview, ApiError> {
     let (job, found) = (JobId::parse(&id), rows.find_jobs(vec![id], true).await?);
     let plan = found.jobs.first().map(|job| job.version.clone()).unwrap_or_default();
-    let deleted = read_deleted(rows, job.clone()).await?;
+    let failing = job.clone();
+    let deleted = read_core(&rows.broker, move |core| find_deleted(core, &failing)).await?;
     let copies = forecast(rows.backend(), &deleted).await;
     let preview = JobsPreview { plan, copies, ..ui::jobs::describe(rows, &found) };
     read_core(&rows.broker, move |core| match failable(core, &job) {
         Ok(job) => JobsPreview {
             possible: 1,
             keys: u64::from(core.engine.holds_key(job)),
-            note: joined(dependent_note(core, job).into_iter().chain(deleted.iter().map(deletion_note))),
+            note: joined(
+                dependent_note(core, job).into_iter().chain(deleted.iter().map(|row| deletion_note(core, job, row))),
+            ),
             ..preview
         },
         Err(refusal) => JobsPreview { note: Some(refusal.message), ..preview },
@@ -49,20 +53,20 @@ pub async fn preview_failure(rows: &CoreRows, id: String) -> Result<JobsPreview,
     .await
 }
 
-async fn read_deleted(rows: &CoreRows, id: JobId) -> Result<Vec<backend::Job>, ApiError> {
-    read_core(&rows.broker, move |core| {
-        failable(core, &id).map(|job| deleted_by_failure(core, job)).unwrap_or_default()
-    })
-    .await
+fn find_deleted(core: &CoreView<'_>, id: &JobId) -> Vec<backend::Job> {
+    failable(core, id).map(|job| deleted_by_failure(core, job)).unwrap_or_default()
 }
 
-fn deletion_note(job: &backend::Job) -> String {
-    let cause = if job.state == backend::JobState::Failed {
+fn deletion_note(core: &CoreView<'_>, failing: &Job, job: &backend::Job) -> String {
+    let id = JobId::parse(&job.id);
+    let cause = if replaced_by_deferred_add(core, failing).iter().any(|replaced| replaced.id == id) {
+        "the deferred add replaces it"
+    } else if job.state == backend::JobState::Failed {
         "its queue has reached the dead letter limit"
     } else {
         "it has `removeOnFail`"
     };
-    format!("Job {} will be deleted, because {cause}.", short_id(&JobId::parse(&job.id)))
+    format!("Job {} will be deleted, because {cause}.", short_id(&id))
 }
 
 fn dependent_note(core: &CoreView<'_>, job: &Job) -> Option<String> {
@@ -82,12 +86,11 @@ pub async fn fail(rows: &CoreRows, plan: Option<&str>, id: String) -> Outcome {
         Ok(_) => return Ok(ui::jobs::job_changed(&label)),
         Err(refusal) => return Ok(*refusal),
     };
-    let mut deleted = read_deleted(rows, JobId::parse(&id)).await?;
-    let saved = rows.backend().save_before_command(&mut deleted).await?;
-    let outcomes = apply_plan(broker, PlannedChange::Fail, vec![(&id, &version, false)]).await?;
-    settle(broker, saved, deleted, outcomes == [backend::Outcome::Applied]).await;
-    Ok(match outcomes[..] {
-        [backend::Outcome::Applied] => {
+    let command = JobCommand::ApplyPlan { change: PlannedChange::Fail, jobs: vec![planned(&version, false)?] };
+    let failing = JobId::parse(&id);
+    Ok(match save_and_execute(rows, Command::Job(command), move |core| find_deleted(core, &failing)).await? {
+        Err(reason) => refused(RefusalCode::NotPossible, reason),
+        Ok((Reply::Cleaned(failed), _)) if !failed.is_empty() => {
             ActionResult { job_id: Some(id), ..done(format!("Marked job {label} as failed.")) }
         }
         _ => ui::jobs::job_changed(&label),
