@@ -310,3 +310,9 @@ def test_live_adds_leave_out_the_placeholder(t):
         [added] = rows(*in_queue(t, *ADD, "--yes"))
         until("the add is printed", lambda: added["job"] in [row["job"] for row in follower.rows])
     assert not any("placeholder" in row["job"] for row in follower.rows)
+
+
+def test_an_owner_with_a_large_payload_is_replaced(t):
+    first = replace(t, "x" * 100_000)
+    run(*in_queue(t, *ADD, "--yes"))
+    assert (payloads(t), [row["id"] for row in copies(t.address)]) == (["ours"], [first])

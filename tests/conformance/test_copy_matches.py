@@ -8,7 +8,7 @@ import pytest
 
 from conformance.drivers import HOUR, BullMq, Bunqueue, Onceover, OnceoverLink
 from conformance.test_replace_races import confirm_with_race, edit
-from conformance.test_saved_jobs import SERVERS, confirm, copies, in_queue, on, run, stored
+from conformance.test_saved_jobs import SERVERS, confirm, copies, in_queue, on, run, stored, undo
 from conformance.test_saved_local import LARGE
 from kit.assertions import contains
 from kit.prompt import Prompt
@@ -104,6 +104,24 @@ def test_an_unchanged_job_matches_its_copy_whatever_its_values(t):
     for value in values:
         t.server.add("q", {"v": value}, delay=HOUR, backoff={"type": "fixed", "delay": 1500.0})
     contains(run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes")).stderr, f"Saved a copy of {len(values)} jobs")
+
+
+@on("bullmq", "bull")
+def test_a_name_or_option_that_ends_in_half_of_an_emoji_comes_back(t):
+    t.server.add("q", name="hi \ud83d", key="hi \ud83d", attempts=7)
+    [back] = undo(run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr)
+    name, options = t.server.redis("HMGET", f"bull:q:{back['job']}", "name", "opts")
+    contains(name, "hi \ufffd")
+    contains(options, '"attempts":7')
+
+
+@on("bull")
+def test_a_job_that_cannot_be_added_does_not_block_an_undo(t):
+    first, invalid, last = (t.server.add("q") for _ in range(3))
+    t.server.redis("HSET", f"bull:q:{invalid}", "opts", "{}")
+    run(*in_queue(t, "replay", invalid, "--yes"), code=1)
+    output = run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr
+    assert [row["id"] for row in undo(output, code=3)] == [first, last]
 
 
 @on("bullmq")

@@ -106,6 +106,7 @@ pub use key::{
 };
 pub use key_health::{Doubt, KeyHealth, StuckReason};
 pub use list_cursor::ListCursor;
+pub use onceover_engine::model::json_text::repair_json;
 pub use pages::{Failing, Omission, Page, Pages};
 pub use plan::{Change, ChangeJobs, CleanJobs, EditJob, Plan, ReleaseKeys, RestoreKeys, SetPaused};
 pub use prediction::{KeyOwner, Prediction, decide_duplicate};

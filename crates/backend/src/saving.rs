@@ -84,7 +84,7 @@ impl Uncommitted {
                 self.copies.push(copy);
             }
             Ok(None) => self.saved.copies.push((index, Err("The server no longer had the payload.".to_owned()))),
-            Err(error) if matches!(error.kind, ErrorKind::Unreachable | ErrorKind::ServerChanged) => return Err(error),
+            Err(error) if is_fatal(&error) => return Err(error),
             Err(error) => self.saved.copies.push((index, Err(error.message))),
         }
         if self.bytes > UNCOMMITTED_BYTES_MAX {
@@ -147,13 +147,20 @@ impl Guarded {
     }
 
     async fn read_into(&self, batch: &mut Uncommitted, jobs: &mut [Job]) -> Result<()> {
-        batch.now = self.now().await?;
         let indexes: Vec<usize> = (0..jobs.len()).filter(|index| needs_copy(jobs[*index].state)).collect();
+        if indexes.is_empty() {
+            batch.now = self.now().await?;
+        }
         let mut unread = &indexes[..];
         while !unread.is_empty() {
             let selected = select(jobs, &unread[..unread.len().min(self.removal_batch_size())]);
             let reads = self.read_copies(&selected).await;
-            let reads = reads.unwrap_or_else(|error| vec![Err(error); selected.len()]);
+            let reads = match reads {
+                Err(error) if is_fatal(&error) => return Err(error),
+                reads => reads.unwrap_or_else(|error| vec![Err(error); selected.len()]),
+            };
+            // This time links a copy to its add in a broker's log, so it must not be earlier than the read.
+            batch.now = self.now().await?;
             let (read_indexes, rest) = unread.split_at(reads.len());
             unread = rest;
             for (index, read) in read_indexes.iter().zip(reads) {
@@ -174,6 +181,10 @@ impl Guarded {
         }
         Ok(())
     }
+}
+
+fn is_fatal(error: &Error) -> bool {
+    matches!(error.kind, ErrorKind::Unreachable | ErrorKind::ServerChanged)
 }
 
 /// Returns the jobs at these ascending indexes, which are usually consecutive.

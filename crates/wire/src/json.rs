@@ -12,6 +12,7 @@ use crate::long_integer::{self, NumberLiterals};
 use crate::msgpack::{DEPTH_MAX, Malformed, RESPONSE_LEVELS_MAX, Raw, Value, write};
 use crate::timestamp::{EXT_TIMESTAMP, to_iso};
 use bytes::{BufMut, BytesMut};
+use onceover_engine::model::json_text::replace_lone_surrogates;
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::ser::{SerializeMap, SerializeSeq};
 use serde::{Deserialize, Serialize, Serializer};
@@ -110,28 +111,6 @@ fn pack(text: &[u8], depth_max: usize) -> Result<BytesMut, serde_json::Error> {
     })?;
     json.end()?;
     Ok(out)
-}
-
-/// Replaces unpaired surrogate escapes, which occur when a string is cut inside an emoji. Returns `None` if there are none.
-fn replace_lone_surrogates(text: &[u8]) -> Option<Vec<u8>> {
-    let unit = |text: &[u8]| {
-        let digits = text.strip_prefix(b"\\u")?.get(..4)?;
-        u16::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok()
-    };
-    let (mut repaired, mut at, mut surrogates) = (text.to_vec(), 0, 0);
-    while at < repaired.len() {
-        let next = repaired.get(at + 6..).and_then(unit);
-        match unit(&repaired[at..]) {
-            Some(0xd800..=0xdbff) if matches!(next, Some(0xdc00..=0xdfff)) => at += 12,
-            Some(0xd800..=0xdfff) => {
-                repaired[at + 2..at + 6].copy_from_slice(b"fffd");
-                (at, surrogates) = (at + 6, surrogates + 1);
-            }
-            // Skip both characters of any other escape, because the second may also be a backslash.
-            Some(_) | None => at += if repaired[at] == b'\\' { 2 } else { 1 },
-        }
-    }
-    (surrogates > 0).then_some(repaired)
 }
 
 /// Appends a JSON value. Integers beyond 2^53 are written as int64 or uint64, so that they keep their digits.

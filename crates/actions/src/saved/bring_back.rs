@@ -367,7 +367,15 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
     let needs_delay = saved.copy.job.runs_at.is_some() && !backend.system().is_on_redis();
     let now = if needs_delay { backend.prepare_step(backend.now()).await? } else { 0 };
     let request = linked(backend.request_of_copy(&saved.copy, now)?, step.seq);
-    let plan = backend.prepare_step(backend.plan_request(&request, &AddEdits::default())).await?;
+    // The preview does not check every add, and one that is invalid must not block the others.
+    let skip_if_invalid = |error: ActionError| match error {
+        ActionError::Backend(error) if error.kind == ErrorKind::InvalidInput => {
+            refused(&format!("Job {}: {}", code(&saved.copy.job.id), error.message))
+        }
+        other => other,
+    };
+    let plan = backend.prepare_step(backend.plan_request(&request, &AddEdits::default())).await;
+    let plan = plan.map_err(|error| skip_if_invalid(error.into()))?;
     if !creates_work(&plan) || plan.prediction.loss_versions().iter().any(|loss| !step.losses.contains(loss)) {
         return Err(refused("Another job took the key or ID after the preview."));
     }
@@ -380,7 +388,7 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
         Ok(report) if !(report.is_created || report.is_deferred || report.result.decision == Decision::Unknown) => {
             Err(refused(&report.message))
         }
-        sent => sent,
+        sent => sent.map_err(skip_if_invalid),
     };
     // After an error here, the copy says that its add was not confirmed.
     let _ = copies.archive.finish_claim(step.number, sent.as_ref().ok().map(|report| &*report.result.job));

@@ -14,7 +14,7 @@ use crate::transport::servers::Servers;
 use crate::transport::value::{list, number, text};
 use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, Tie, check_size, named_job};
 use onceover_backend::scripted::{loose_flag, loose_number};
-use onceover_backend::{AddRequest, Content, Error, ErrorKind, Job, JobState, QueueName};
+use onceover_backend::{AddRequest, Content, Error, ErrorKind, Job, JobState, QueueName, repair_json};
 use redis::{Pipeline, Value, cmd};
 use serde_json::Value as Json;
 
@@ -93,7 +93,10 @@ async fn read_records(conn: &Connection, hashes: &[String]) -> Result<Vec<Record
             conn.cache().remove(hash, field);
         }
     }
-    fields::read(conn, hashes, Selection { short: &SHORT_FIELDS, values: &LONG_FIELDS, ..Selection::default() }).await
+    // BullMQ stores invalid UTF-8 for a short string that ends in half of an emoji.
+    let lossy = &["name", "opts", "failedReason"];
+    fields::read(conn, hashes, Selection { short: &SHORT_FIELDS, values: &LONG_FIELDS, lossy, ..Selection::default() })
+        .await
 }
 
 fn version_of(record: &Record) -> String {
@@ -159,7 +162,7 @@ async fn load_large(conn: &Connection, hash: &str, record: &mut Record) -> Resul
 }
 
 fn parse(keyspace: &Keyspace, listed: &Job, score: Option<&str>, mut record: Record) -> JobCopy {
-    let options = record.text("opts").unwrap_or("{}").to_owned();
+    let options = repair_json(record.text("opts").unwrap_or("{}"));
     let parsed: Json = options.parse().unwrap_or_default();
     let tie = TIES.into_iter().find(|(_, field, option)| record.get(field).is_some() || !parsed[option].is_null());
     let name = record.text("name").unwrap_or_default().to_owned();

@@ -11,8 +11,9 @@ pub const FIELDS: [&str; 5] = ["data", "name", "opts", "timestamp", "priority"];
 /// Computes the script's `content_version` from the values of [`FIELDS`].
 pub fn content_version([data, name, options, timestamp, priority]: [Option<&str>; 5]) -> String {
     let mut version = digest(data.unwrap_or_default());
-    // A field that seems to be missing may hold bytes that are not UTF-8. Only the payload can be compared then.
-    if let (Some(name), Some(options)) = (name, options) {
+    // Bytes that are not UTF-8 are read as missing, or are replaced. Only the payload can be compared then.
+    let is_exact = |text: &&str| !text.contains(char::REPLACEMENT_CHARACTER);
+    if let (Some(name), Some(options)) = (name.filter(is_exact), options.filter(is_exact)) {
         version += &digest(&[name, options, digits(timestamp), digits(priority)].join(" "));
     }
     version

@@ -266,7 +266,8 @@ pub async fn read(
 ) -> Result<Vec<Job>, Error> {
     let fields = &["progress", "name", "deid", "failedReason", "data"][usize::from(state != JobState::Active)..];
     let (values, sizes) = fields.split_at(fields.len() - usize::from(skip_data));
-    let selection = Selection { short: &["attemptsMade", "priority"], values, sizes, allow_stale: true, value_max };
+    let selection =
+        Selection { short: &["attemptsMade", "priority"], values, sizes, allow_stale: true, lossy: &[], value_max };
     let hashes: Vec<String> = ids.iter().map(|(id, _)| keyspace.key(id)).collect();
     let records = fields::read(conn, &hashes, selection).await?;
     let jobs = ids.iter().zip(records).map(|((id, score), mut record)| {

@@ -123,6 +123,6 @@ async fn has_bull_jobs(conn: &Connection, keyspace: &Keyspace, ids: Vec<String>)
 
 /// Bull stores these three defaults with every job. BullMQ stores only `attempts`.
 pub fn is_bull_options(options: &str) -> bool {
-    let options: serde_json::Value = options.parse().unwrap_or_default();
+    let options: serde_json::Value = onceover_backend::repair_json(options).parse().unwrap_or_default();
     ["attempts", "delay", "timestamp"].iter().all(|name| options.get(name).is_some())
 }

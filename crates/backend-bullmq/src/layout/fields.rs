@@ -3,7 +3,7 @@
 use crate::transport::budget::{BATCH_SIZE, Headroom};
 use crate::transport::cache::MUTABLE_MAX_AGE;
 use crate::transport::connection::Connection;
-use crate::transport::value::{list, number, text};
+use crate::transport::value::{list, number, text, undecodable};
 use crate::transport::{error, mistyped};
 use onceover_backend::budget::batches;
 use onceover_backend::{Content, Error};
@@ -32,6 +32,8 @@ pub struct Selection<'a> {
     pub sizes: &'a [&'static str],
     /// Whether [`MUTABLE`] fields may come from the cache as long as their size is unchanged.
     pub allow_stale: bool,
+    /// The `values` in which invalid UTF-8 is replaced, as Node.js does. Any other such value counts as missing.
+    pub lossy: &'a [&'static str],
     /// Lowers the size above which a value is reported only by its size.
     pub value_max: Option<u64>,
 }
@@ -113,7 +115,7 @@ pub async fn read(conn: &Connection, hashes: &[String], selection: Selection<'_>
             if !sized {
                 conn.headroom().await?.check_unsized_read("jobs", "+hstrlen")?;
             }
-            fetch(conn, hashes, &mut batch, fetches, headroom).await?;
+            fetch(conn, hashes, &mut batch, fetches, selection.lossy, headroom).await?;
         }
         records.append(&mut batch);
     }
@@ -240,6 +242,7 @@ async fn fetch(
     hashes: &[String],
     records: &mut [Record],
     fetches: &[Fetch],
+    lossy: &[&str],
     headroom: Headroom,
 ) -> Result<(), Error> {
     let mut commands = Pipeline::new();
@@ -252,6 +255,12 @@ async fn fetch(
     let responses = conn.query(&commands).await?;
     let values: Vec<&Value> = responses.iter().flat_map(list).collect();
     for (&Fetch { row, field, bytes }, value) in fetches.iter().zip(values) {
+        if lossy.contains(&field)
+            && let Some(bytes) = undecodable(value)
+        {
+            records[row].set(field, Some(String::from_utf8_lossy(bytes).into_owned().into()));
+            continue;
+        }
         let value = text(value).map(|text| match text.len() {
             length if length > headroom.value_max() && field != KEY => Content::not_loaded(Some(length as u64)),
             _ => Content::Loaded(text),

@@ -65,7 +65,7 @@ async fn read_batch(
     let is_bull = flavor::of(conn, keyspace).await? == Flavor::Bull;
     let hashes: Vec<String> = found.iter().map(|(id, _)| keyspace.key(&format!("repeat:{id}"))).collect();
     let short = &["pattern", "tz", "every", "ic", "limit", "endDate"];
-    let selection = Selection { short, values: &["name"], sizes: &["opts"], allow_stale: true, value_max: None };
+    let selection = Selection { short, values: &["name"], sizes: &["opts"], allow_stale: true, ..Selection::default() };
     let mut chains = Vec::new();
     for ((id, next), mut record) in found.iter().zip(fields::read(conn, &hashes, selection).await?) {
         let mut schedule = Schedule {

@@ -9,7 +9,7 @@
 //!
 //! The caller then saves the former owner, and removes it by its ID.
 
-use super::add::{is_replaceable, may_delete, release_key_of};
+use super::add::{is_replaceable, may_delete, read_job, release_key_of};
 use super::former_owner::Handover;
 use super::keys;
 use super::sent_add::SentAdd;
@@ -31,7 +31,9 @@ const ATTEMPTS_MAX: usize = 5;
 pub async fn send(client: &Client, request: &AddRequest, key: &str) -> Result<Option<AddResult>, Error> {
     let owner = keys::read_owner(client, &request.queue.name, key).await?.map(|row| row.job);
     if let Some(owner) = owner.as_ref().filter(|owner| owner.state.is_unfinished()) {
-        if is_replaceable(owner) && !may_delete(request, owner) {
+        // A row lacks a large payload, and can come from the cache.
+        let current = read_job(client, &owner.id).await?;
+        if current.is_some_and(|job| is_replaceable(&job) && !may_delete(request, &job)) {
             return Ok(None);
         }
         if has_dependents(client, owner).await? {

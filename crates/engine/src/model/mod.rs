@@ -12,6 +12,7 @@ pub mod import_log;
 pub mod job;
 pub mod job_spec;
 pub mod job_state;
+pub mod json_text;
 pub mod key;
 pub mod limits;
 pub mod links;

@@ -34,7 +34,7 @@ async fn check_next_id(conn: &Connection, keyspace: &Keyspace) -> Result<(), Err
 }
 
 fn foreign_options() -> Error {
-    Error::new(ErrorKind::Forbidden, "The job cannot be replayed because its options are not in Bull's format.")
+    Error::new(ErrorKind::InvalidInput, "The job cannot be replayed because its options are not in Bull's format.")
 }
 
 fn collision(id: &str) -> Error {
