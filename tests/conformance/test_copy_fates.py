@@ -109,7 +109,7 @@ def test_a_database_error_leaves_the_outcome_open(t, command, state, name, is_co
         return {"ok": False, "error": "Internal server error"}
 
     t.server.add_in_state("q", state, data={"v": "old"}, jobId="same")
-    contains(run_through(t, hook, command, code=1).stderr, "may or may not")
+    contains(run_through(t, hook, command, code=1).stderr, "may have been applied")
     assert [row["data"] for row in copies(t.address)] == ([{"v": "old"}] if is_committed else [])
 
 

@@ -40,7 +40,7 @@ impl Rejection {
         if !self.is_storage_error() {
             return self.into();
         }
-        let message = "The broker reported an internal server error, so the change may or may not have been applied. Check its database.";
+        let message = "The broker reported an internal server error, which usually comes from its database.";
         Error::new(ErrorKind::Unconfirmed, message)
     }
 

@@ -196,7 +196,7 @@ impl Guarded {
         Ok(JobAction::Replay.job_refusal(job.state, &self.links_of(job, &[JobAction::Replay]).await?))
     }
 
-    pub(crate) async fn logged_requests(&self, selection: LogSelection<'_>) -> Result<Vec<OriginalAdd>> {
+    pub async fn logged_requests(&self, selection: LogSelection<'_>) -> Result<Vec<OriginalAdd>> {
         self.read(self.backend.logged_requests(selection)).await
     }
 

@@ -132,7 +132,7 @@ pub struct CopyFacts {
     pub is_confirmed: bool,
     /// Whether the copy certainly comes from the connected server.
     pub is_same_server: bool,
-    /// The job that the last confirmed replay created.
+    /// The job that the last replay created, if that was confirmed.
     pub brought_back_as: Option<String>,
     /// False if the job has a [`Tie`], or is back already.
     #[serde(skip)]
@@ -165,7 +165,7 @@ impl JobCopy {
     pub fn of_deferred_add(request: AddRequest, key: &str) -> JobCopy {
         let job = Job {
             queue: request.queue,
-            id: format!("deferred:{key}"),
+            id: deferred_id(key),
             name: request.job.name,
             key: Some(key.to_owned()),
             data: request.job.data.into(),
@@ -187,6 +187,11 @@ impl JobCopy {
         let texts = self.job.error.iter().chain([&self.job.data]).map(|text| text.known_text().len()).sum::<usize>();
         ROW_BYTES + (texts + self.options.len() + self.packed.as_ref().map_or(0, |packed| packed.len())) as u64
     }
+}
+
+/// Returns the ID that stands for the add that is deferred under `key`.
+pub fn deferred_id(key: &str) -> String {
+    format!("deferred:{key}")
 }
 
 /// Fails if a payload is too large to be saved.

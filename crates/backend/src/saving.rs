@@ -31,6 +31,13 @@ impl Saved {
         store.record_progress(applied.count() as u64);
     }
 
+    /// Counts jobs that the same command has deleted without copies.
+    pub fn record_unsaved(&self, jobs: usize, cause: &str) {
+        if let Some(store) = self.store.as_ref().filter(|store| store.retention().is_some()) {
+            store.settle(vec![(Err(cause.to_owned()), Fate::Removed); jobs]);
+        }
+    }
+
     /// Deletes the copies, because their removal was not applied.
     pub fn discard(self) {
         if let Some(store) = self.store {
@@ -164,7 +171,9 @@ impl Guarded {
             let (read_indexes, rest) = unread.split_at(reads.len());
             unread = rest;
             for (index, read) in read_indexes.iter().zip(reads) {
-                if let Ok(Some(copy)) = &read {
+                if let Ok(Some(copy)) = &read
+                    && !copy.version.is_empty()
+                {
                     jobs[*index].copied.get_or_insert_default().job.clone_from(&copy.version);
                 }
                 batch.push(self, *index, read)?;

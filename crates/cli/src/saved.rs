@@ -100,7 +100,7 @@ pub async fn bring_back(
     let queue = args.queue.as_deref().unwrap_or_default();
     let copies = removed::open(server, archive, args, recorder).await?;
     progress("Checking the saved jobs…");
-    let plan = BringBack::plan(&copies, args.again).await?;
+    let mut plan = BringBack::plan(&copies, args.again).await?;
     note(format!("Bring back to {} on {}\n{}", visible(queue), server.title(), preview(&plan)));
     for warning in plan.warnings() {
         terminal::warn(&warning);
@@ -128,6 +128,9 @@ pub async fn bring_back(
     }
     if !args.yes && !is_confirmed(&format!("Bring back {}?", plural(plan.total(), "job"))) {
         return Ok(FAILURE);
+    }
+    if !args.yes {
+        plan.recheck(&copies).await?;
     }
     let print = |job: &Job, report: &AddReport| print_add(args.json, job, report);
     let sent = with_progress(archive, plan.total(), plan.apply(&copies, &print)).await;

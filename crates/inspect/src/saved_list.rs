@@ -149,7 +149,8 @@ impl<'a> SavedSource<'a> {
         }
     }
 
-    /// Returns the copies to leave out, because the add log has their jobs with the whole payload, and also their runs.
+    /// Returns the copies to leave out, because the add log has their jobs with the whole payload, and also their runs. An edited job
+    /// keeps its copy, because a replay of its add would lose the edit.
     async fn logged_copies(self, selection: &Selection, copies: u64) -> Result<Arc<HashSet<i64>>, ApiError> {
         if self.connection.is_some() || selection.change.is_some() {
             return Ok(Arc::default());
@@ -158,7 +159,10 @@ impl<'a> SavedSource<'a> {
         let (known, numbers) = self.inspector.saved.logged.lock().clone();
         let changed = read_core(self.inspector.broker()?, move |core| {
             let may_have_copy = |entry: &&AddEntry| {
-                entry.record.as_ref().is_some_and(|record| record.state != JobState::Completed)
+                entry
+                    .record
+                    .as_ref()
+                    .is_some_and(|record| record.state != JobState::Completed && record.edited_data.is_none())
                     && queues.iter().any(|queue| entry.queue() == Some(queue.as_str()))
             };
             let entries: Vec<&AddEntry> = core.add_log.removed_before(u64::MAX).filter(may_have_copy).collect();

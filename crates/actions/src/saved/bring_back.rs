@@ -1,5 +1,6 @@
 //! Adds saved jobs again, each with an ordinary add plan. Payloads stay in the file until they are sent.
 
+use super::original_adds::OriginalAdds;
 use super::presence::{self, Presence};
 use super::repetition::Repetition;
 use super::{Copies, Progress, storage, text};
@@ -8,11 +9,10 @@ use crate::adds::{self, AddReport, Warnings};
 use onceover_activity::saved::SavedJob;
 use onceover_backend::batch_checks::in_batch;
 use onceover_backend::budget::BATCH_SIZE;
-use onceover_backend::saved::CopyStore;
-use onceover_backend::status::StatusReport;
+use onceover_backend::saved::{CopyStore, deferred_id};
 use onceover_backend::{
-    Add, AddEdits, AddJob, AddRequest, AddsMode, Backend, BoxFuture, Decision, Error, ErrorKind, Guarded, Job,
-    JobState, QueueName, Result, System,
+    AddEdits, AddJob, AddRequest, Backend, BoxFuture, Decision, Error, ErrorKind, Guarded, Job, JobState, QueueName,
+    Result, System,
 };
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_views::query::limits::SAMPLE_ROWS;
@@ -57,11 +57,15 @@ pub struct BringBack {
 
 struct Step {
     number: i64,
+    /// Numbers start again if the file is deleted.
+    change: String,
     replays: i64,
     /// The versions of the work that the preview allows the add to delete.
     losses: Vec<String>,
     /// The job's add in a broker's log.
     seq: Option<u64>,
+    /// See [`BringBack::recheck`].
+    is_outdated: bool,
 }
 
 /// For each kind of remark, the number of jobs, and the ID and sentences of the first.
@@ -83,15 +87,11 @@ impl Remarks {
     }
 }
 
-/// The time, number and status of a logged add.
-type Creator = (i64, u64, Option<Box<StatusReport>>);
-
 /// What planning has learned about one queue.
 #[derive(Default)]
 struct QueueFacts {
     now: i64,
-    /// For each job ID in a broker's log, the adds that created such a job, newest first.
-    creators: HashMap<String, Vec<Creator>>,
+    originals: OriginalAdds,
     planned_keys: HashSet<String>,
     /// Whether the server has passed the checks of one add.
     accepts_adds: bool,
@@ -99,24 +99,8 @@ struct QueueFacts {
 
 impl QueueFacts {
     async fn read(backend: &Guarded, queue: &QueueName) -> Result<QueueFacts> {
-        let mut facts = QueueFacts { now: backend.now().await?, ..QueueFacts::default() };
-        if !adds::has_add_log(backend) {
-            return Ok(facts);
-        }
-        let mut pages = backend.adds(Some(&backend.queue_of_copy(queue).to_string()), AddsMode::Past);
-        loop {
-            let page = match pages.next().await {
-                Ok(Some(page)) => page,
-                // The queue may no longer exist.
-                Ok(None) | Err(Error { kind: ErrorKind::InvalidInput, .. }) => return Ok(facts),
-                Err(error) => return Err(error),
-            };
-            for add in page.rows.into_iter().filter(|add| add.is_created()) {
-                if let (Some(seq), Some(job)) = (add.seq(), add.job) {
-                    facts.creators.entry(job).or_default().push((add.at, seq, add.trace.status));
-                }
-            }
-        }
+        let now = backend.now().await?;
+        Ok(QueueFacts { now, originals: OriginalAdds::read(backend, queue).await?, ..QueueFacts::default() })
     }
 }
 
@@ -191,20 +175,21 @@ impl BringBack {
             self.skipped.add(tie.into(), saved, text::tie_refusal(tie));
             return Ok(());
         }
-        let creator =
-            facts.creators.get(&job.id).and_then(|adds| adds.iter().find(|(at, ..)| Some(*at) <= job.removed_at));
-        let status = match creator {
-            // The local engine's lists leave out the status.
-            Some((_, seq, None)) => {
-                let add = Add::new(backend.queue_of_copy(&job.queue), 0, seq.to_string(), Decision::Unknown);
-                backend.load_add(&add).await?.and_then(|add| add.trace.status)
-            }
-            other => other.and_then(|(.., status)| status.clone()),
+        let original = facts.originals.find(job);
+        let mut step = Step {
+            number: saved.number,
+            change: saved.change.clone(),
+            replays: saved.replays,
+            losses: Vec::new(),
+            seq: original.map(|add| add.seq),
+            is_outdated: false,
         };
-        let mut step =
-            Step { number: saved.number, replays: saved.replays, losses: Vec::new(), seq: creator.map(|add| add.1) };
         let request = linked(backend.request_of_copy(&saved.copy, facts.now)?, step.seq);
-        let repetition = Repetition::find(saved, &request, presence, status.and_then(|status| status.replay));
+        let logged_replay = match original {
+            Some(add) => add.replay(backend, &request.queue, &request.job).await?,
+            None => None,
+        };
+        let repetition = Repetition::find(saved, &request, presence, logged_replay);
         if let Some(repetition) = &repetition
             && !(self.repeats && (self.is_single || !repetition.is_on_server()))
         {
@@ -314,8 +299,21 @@ impl BringBack {
     }
 
     /// Identifies the adds and what they delete.
-    pub fn version(&self) -> Vec<(i64, i64, &[String])> {
-        self.steps.iter().map(|step| (step.number, step.replays, &step.losses[..])).collect()
+    pub fn version(&self) -> Vec<(i64, &str, i64, &[String])> {
+        self.steps.iter().map(|step| (step.number, &*step.change, step.replays, &step.losses[..])).collect()
+    }
+
+    /// Plans again after a prompt, because sending does not notice that a job's logged add has been replayed.
+    pub async fn recheck(&mut self, copies: &Copies) -> Result<()> {
+        if self.steps.iter().all(|step| step.seq.is_none()) {
+            return Ok(());
+        }
+        let current: HashSet<i64> =
+            BringBack::plan(copies, self.repeats).await?.steps.iter().map(|step| step.number).collect();
+        for step in &mut self.steps {
+            step.is_outdated = !current.contains(&step.number);
+        }
+        Ok(())
     }
 
     /// Sends the adds in order, and stops at the first error. Planning again then continues with the remaining jobs.
@@ -361,7 +359,8 @@ async fn send_batch(
 
 async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionError> {
     let refused = |reason: &str| ActionError::Refused(reason.to_owned());
-    let saved = copies.get(step.number)?.ok_or_else(|| refused("A copy was erased after the preview."))?;
+    let saved = copies.get(step.number)?.filter(|saved| saved.change == step.change);
+    let saved = saved.ok_or_else(|| refused("A copy was erased after the preview."))?;
     let backend = copies.backend(&saved.copy.job.queue)?;
     // A request for Redis has the due time itself.
     let needs_delay = saved.copy.job.runs_at.is_some() && !backend.system().is_on_redis();
@@ -379,7 +378,7 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
     if !creates_work(&plan) || plan.prediction.loss_versions().iter().any(|loss| !step.losses.contains(loss)) {
         return Err(refused("Another job took the key or ID after the preview."));
     }
-    if !copies.archive.claim(step.number, step.replays).map_err(storage)? {
+    if step.is_outdated || !copies.archive.claim(step.number, step.replays).map_err(storage)? {
         return Err(refused("Another command or window has brought the job back since the preview."));
     }
     let sent = match adds::send(backend, plan).await {
@@ -390,7 +389,12 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
         }
         sent => sent.map_err(skip_if_invalid),
     };
+    let created = sent.as_ref().ok().map(|report| match &saved.copy.job.key {
+        // The response names the key's owner.
+        Some(key) if report.is_deferred => deferred_id(key),
+        _ => report.result.job.clone(),
+    });
     // After an error here, the copy says that its add was not confirmed.
-    let _ = copies.archive.finish_claim(step.number, sent.as_ref().ok().map(|report| &*report.result.job));
+    let _ = copies.archive.finish_claim(&saved, created.as_deref());
     Ok((saved.copy.job, sent?))
 }

@@ -3,6 +3,7 @@
 mod bring_back;
 mod erase;
 mod local;
+mod original_adds;
 mod presence;
 mod progress;
 mod repetition;

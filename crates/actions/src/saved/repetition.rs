@@ -46,7 +46,7 @@ impl Repetition {
             (Some(Presence::Ambiguous), None) if request.job.id.is_none() => (Kind::Ambiguous, AMBIGUOUS.to_owned()),
             (_, None) => return None,
             (Some(Presence::BroughtBack), Some(reason)) => (Kind::BroughtBack, reason),
-            (None, Some(reason)) if saved.replayed_as.is_some() => (Kind::Missing, reason),
+            (None, Some(reason)) if saved.replayed_as.is_some() && !saved.was_deferred() => (Kind::Missing, reason),
             (_, Some(reason)) if saved.replayed_as.is_some() || logged_replay.is_some() => (Kind::Replayed, reason),
             (_, Some(reason)) => (Kind::Sent, reason),
         };
@@ -78,8 +78,8 @@ impl Repetition {
                  instead, use `onceoverd replay` with `--again`, which also repeats any such job that has run."
             }
             _ if is_single => "To add it a second time, use `onceoverd replay` with `--again`.",
-            Kind::Original => "To add it anyway, bring back only that job (`--removed ID --again`).",
-            Kind::BroughtBack | Kind::Replayed => return self.reason.clone(),
+            Kind::Original | Kind::Replayed => "To add it anyway, bring back only that job (`--removed ID --again`).",
+            Kind::BroughtBack => return self.reason.clone(),
         };
         format!("{} {advice}", self.reason)
     }

@@ -83,6 +83,9 @@ pub fn tie_refusal(tie: Tie) -> String {
 pub(super) fn replayed(saved: &SavedJob) -> Option<String> {
     match (&saved.replayed_as, saved.replays) {
         (_, 0) => None,
+        _ if saved.was_deferred() => {
+            Some("The job was already brought back as a deferred add, which a later add can overwrite.".to_owned())
+        }
         (Some(job), _) => Some(format!("The job was already brought back as job {}.", code(job))),
         (None, _) => Some("The job may already have been brought back, but that add was not confirmed.".to_owned()),
     }

@@ -10,7 +10,7 @@ use rusqlite::{Connection, OptionalExtension, ToSql, TransactionBehavior, params
 use serde::{Deserialize, Serialize};
 use std::hash::{BuildHasher, RandomState};
 use std::ops::{Range, RangeInclusive};
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 /// The released keys that one entry of the activity log describes, and the characters of each name.
@@ -37,6 +37,8 @@ pub struct Archive {
     /// The ID that all copies of this request get.
     pub change: String,
     sequence: AtomicI64,
+    /// Whether this change has saved a copy with a [`JobCopy::tie`].
+    pub(super) has_ties: AtomicBool,
     receipt: Mutex<Receipt>,
     /// After an error, the change goes on without waiting for the file in each batch.
     error: OnceLock<String>,
@@ -86,6 +88,7 @@ impl Archive {
             server: OnceLock::new(),
             change: format!("c{:011x}", RandomState::new().hash_one(std::process::id()) >> 20),
             sequence: AtomicI64::new(1),
+            has_ties: AtomicBool::new(false),
             receipt: Mutex::default(),
             error: OnceLock::new(),
         })
@@ -271,7 +274,8 @@ impl CopyStore for Archive {
     }
 
     fn room(&self) -> Result<(u64, String), String> {
-        self.store.write(|connection| {
+        // The file must not stay open during a prompt, because the user may delete it to make room.
+        self.store.reopened().write(|connection| {
             // Only a write shows that the file is read-only or locked.
             connection.execute("DELETE FROM queues WHERE number = 0", [])?;
             self.store.room(connection)
@@ -279,6 +283,7 @@ impl CopyStore for Archive {
     }
 
     fn save(&self, copies: &[JobCopy], order: ListOrder, now: i64) -> Vec<Result<i64, String>> {
+        self.has_ties.fetch_or(copies.iter().any(|copy| copy.tie.is_some()), Ordering::Relaxed);
         let saved = match self.error.get() {
             Some(error) => Err(error.clone()),
             None => self.store.write(|connection| self.insert(connection, copies, order, now)),

@@ -52,7 +52,8 @@ pub struct SavedJobs {
     /// The value of [`LIMIT_VARIABLE`].
     limit: Option<String>,
     pub(super) is_off: bool,
-    connection: Arc<Mutex<Option<Connection>>>,
+    /// The connection, with the [`file_id`] of the file that it has opened.
+    connection: Arc<Mutex<Option<(Connection, u64)>>>,
 }
 
 /// Compares the settings.
@@ -147,11 +148,16 @@ impl SavedJobs {
             message
         };
         let mut slot = self.connection.lock();
-        let connection = match slot.take() {
-            Some(connection) => connection,
-            None => open(path.as_deref()).map_err(describe)?,
+        let opened = match slot.take() {
+            Some(opened) => opened,
+            None => (open(path.as_deref()).map_err(describe)?, path.as_deref().map_or(0, file_id)),
         };
-        change(slot.insert(connection)).map_err(describe)
+        let (connection, id) = slot.insert(opened);
+        // SQLite would keep writing to the deleted file.
+        if path.as_deref().map_or(0, file_id) != *id {
+            return Err(describe("the file was deleted or replaced while it was in use".into()));
+        }
+        change(connection).map_err(describe)
     }
 
     /// Returns the free bytes, and what limits them. No copy is evicted for a newer one, because its preview has promised to keep it.
@@ -191,6 +197,18 @@ fn free_disk_bytes(path: &Path) -> Option<u64> {
 #[cfg(not(unix))]
 fn free_disk_bytes(_path: &Path) -> Option<u64> {
     None
+}
+
+/// Returns 0 if the file does not exist.
+#[cfg(unix)]
+fn file_id(path: &Path) -> u64 {
+    path.metadata().map_or(0, |file| std::os::unix::fs::MetadataExt::ino(&file))
+}
+
+/// Windows does not delete a file that SQLite has open.
+#[cfg(not(unix))]
+fn file_id(_path: &Path) -> u64 {
+    0
 }
 
 fn pragma(connection: &Connection, name: &str) -> rusqlite::Result<i64> {

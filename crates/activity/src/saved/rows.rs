@@ -4,10 +4,11 @@ use super::database::{self, Fallible};
 use super::unconfirmed::{self, STATUS};
 use super::{Archive, ServerKey};
 use onceover_backend::budget::{CALL_TIMEOUT, ROUND_TRIP_BYTES};
-use onceover_backend::saved::{CopyFacts, CopyMatch, JobCopy};
+use onceover_backend::saved::{CopyFacts, CopyMatch, JobCopy, deferred_id};
 use onceover_backend::{Content, Job, JobState, QueueName};
 use rusqlite::{OptionalExtension, Row, TransactionBehavior};
 use std::collections::HashSet;
+use std::sync::atomic::Ordering;
 
 const PAGE_ROWS_MAX: usize = 200;
 const UNSETTLED: &str = "status IN ('sent', 'present')";
@@ -53,12 +54,17 @@ pub struct SavedJob {
     pub has_new_node: bool,
     /// How often the job has been, or may have been, added again.
     pub replays: i64,
-    /// The job that the last confirmed replay created.
+    /// The job that the last replay created, if that was confirmed.
     pub replayed_as: Option<String>,
     can_bring_back: bool,
 }
 
 impl SavedJob {
+    /// Returns whether the add that brought the job back was deferred.
+    pub fn was_deferred(&self) -> bool {
+        self.replayed_as.is_some() && self.replayed_as == self.copy.job.key.as_deref().map(deferred_id)
+    }
+
     /// Returns the job as a row of a list.
     pub fn row(&self) -> Job {
         let facts = CopyFacts {
@@ -261,6 +267,9 @@ impl Archive {
 
     /// Counts the copies of this change that have a [`JobCopy::tie`].
     pub fn count_tied(&self) -> Result<u64, String> {
+        if !self.has_ties.load(Ordering::Relaxed) {
+            return Ok(0);
+        }
         // The limit ends the scan at the change's first copy.
         let query = "SELECT count(tie) FROM (SELECT tie FROM jobs WHERE change = ? ORDER BY number DESC LIMIT ?)";
         let values = (&self.change, self.receipt().saved.cast_signed());
@@ -344,14 +353,16 @@ impl Archive {
 
     /// Counts a replay before it is sent. Returns `false` if another one has been counted since `replays` was read.
     pub fn claim(&self, number: i64, replays: i64) -> Result<bool, String> {
-        let claim = "UPDATE jobs SET replays = replays + 1 WHERE number = ? AND replays = ?";
+        let claim = "UPDATE jobs SET replays = replays + 1, replayed_as = NULL WHERE number = ? AND replays = ?";
         self.store.read(|connection| Ok(connection.execute(claim, [number, replays])? == 1))
     }
 
-    /// Records the job that a claimed replay has created, or that it certainly created none.
-    pub fn finish_claim(&self, number: i64, created: Option<&str>) -> Result<(), String> {
-        let finish = "UPDATE jobs SET replays = replays - (?1 IS NULL), replayed_as = coalesce(?1, replayed_as) WHERE number = ?2";
-        self.store.read(|connection| Ok(connection.execute(finish, (created, number)).map(drop)?))
+    /// Records the job that a claimed replay has created, or that it certainly created none. `saved` was read before the claim.
+    pub fn finish_claim(&self, saved: &SavedJob, created: Option<&str>) -> Result<(), String> {
+        let finish =
+            "UPDATE jobs SET replays = replays - (?1 IS NULL), replayed_as = coalesce(?1, ?2) WHERE number = ?3";
+        self.store
+            .read(|connection| Ok(connection.execute(finish, (created, &saved.replayed_as, saved.number)).map(drop)?))
     }
 
     /// Erases copies from the file, and returns their number.

@@ -8,6 +8,8 @@ use crate::{Client, Push, checked, parse};
 use onceover_backend::interrupt::cancelable;
 use onceover_backend::saved::LateCopy;
 use onceover_backend::{AddRequest, AddResult, Decision, Error, Job, JobState};
+use onceover_wire::json::to_json_value;
+use serde_json::Value;
 
 pub struct SentAdd<'a> {
     client: &'a Client,
@@ -46,8 +48,28 @@ impl<'a> SentAdd<'a> {
     /// `id` is the job that the response names, and `was_seen` says whether it held the key before. The decision is `Created` or
     /// `ExistingKey`.
     pub async fn into_result(self, id: String, was_seen: bool) -> AddResult {
-        let decision = if self.is_new(&id, was_seen).await { Decision::Created } else { Decision::ExistingKey };
-        AddResult { late_copy: self.into_late_copy().await, ..AddResult::new(decision, id) }
+        // The add has been applied, so a failed read must not become its result.
+        let record = self.client.record(&id).await.ok().flatten().unwrap_or_default();
+        let mut is_new = self.is_recent(&id, &record, was_seen);
+        let mut notes = Vec::new();
+        if is_new && self.can_be_duplicate() && has_other_work(&Push::from(self.request), &record) {
+            let may_be_edited =
+                record["timeline"].as_array().into_iter().flatten().any(|step| step["state"] == "active");
+            if may_be_edited {
+                notes.push(format!(
+                    "Job `{id}` already has another payload. If its worker did not edit it, this add was a duplicate."
+                ));
+            } else {
+                is_new = false;
+            }
+        }
+        let decision = if is_new { Decision::Created } else { Decision::ExistingKey };
+        AddResult { late_copy: self.into_late_copy().await, notes, ..AddResult::new(decision, id) }
+    }
+
+    fn can_be_duplicate(&self) -> bool {
+        let job = &self.request.job;
+        job.id.is_some() || (job.key.is_some() && !job.replace)
     }
 
     pub async fn into_late_copy(self) -> Option<LateCopy> {
@@ -57,16 +79,36 @@ impl<'a> SentAdd<'a> {
         Some(LateCopy { job, read: self.client.copy_of(found).await, now: self.now })
     }
 
-    async fn is_new(&self, id: &str, was_seen: bool) -> bool {
+    /// Returns whether the job was created after the last check, by this add or by another client's.
+    fn is_recent(&self, id: &str, record: &Value, was_seen: bool) -> bool {
         // bunqueue takes the timestamp of an add, if it has one, as the creation time.
         let sent_at = Push::from(self.request).fields["timestamp"].as_i64().unwrap_or(self.now) as f64;
-        // The add has been applied, so a failed read must not become its result.
-        let created_at = self.client.record(id).await.ok().flatten().and_then(|record| record["createdAt"].as_f64());
+        let created_at = record["createdAt"].as_f64();
         if was_seen {
             // Only a custom ID is ever reused.
             return self.request.job.id.as_deref() == Some(id) && created_at > Some(sent_at);
         }
         created_at.is_none_or(|created_at| created_at >= sent_at)
+    }
+}
+
+/// Returns whether a job's name or payload is known to differ from that of an add.
+fn has_other_work(push: &Push, record: &Value) -> bool {
+    // Without a name, the server takes one out of the payload.
+    let (Some(sent), Some(stored)) = (push.fields["name"].as_str(), record["name"].as_str()) else { return false };
+    sent != stored || push.data.as_deref().is_some_and(|data| !is_same_value(&to_json_value(data), &record["data"]))
+}
+
+/// Ignores how numbers are encoded, and the fields that the server adds or renames, such as `__parentId`.
+fn is_same_value(sent: &Value, stored: &Value) -> bool {
+    match (sent, stored) {
+        (Value::Number(a), Value::Number(b)) => a.as_f64() == b.as_f64(),
+        (Value::Array(a), Value::Array(b)) => a.len() == b.len() && a.iter().zip(b).all(|(a, b)| is_same_value(a, b)),
+        (Value::Object(a), Value::Object(b)) => {
+            let mut names = a.keys().chain(b.keys().filter(|name| !a.contains_key(*name)));
+            names.all(|name| name.starts_with("__") || is_same_value(&sent[name], &stored[name]))
+        }
+        _ => sent == stored,
     }
 }
 

@@ -15,7 +15,7 @@ use onceover_engine::model::job_state::JobState;
 use onceover_views::api::view::ApiError;
 use std::collections::{BTreeMap, HashSet};
 
-/// How often the jobs are saved while other clients keep changing them.
+/// How often the jobs are saved while other clients keep changing them. The command then runs anyway, with a warning.
 const ATTEMPTS_MAX: usize = 5;
 
 /// Returns a queue's dead letters, except for the newest `kept`.
@@ -95,31 +95,44 @@ pub async fn save_and_execute(
     find: impl Fn(&CoreView<'_>) -> Vec<backend::Job> + Clone + Send + 'static,
 ) -> Result<Result<(Reply, usize), String>, ApiError> {
     let broker = &rows.broker;
-    for attempt in 1..=ATTEMPTS_MAX {
-        // While workers keep failing jobs, each failure evicts a dead letter without a copy anyway. That must not block the command.
-        let versions = move |jobs: &[backend::Job]| -> Vec<String> {
-            let compared = jobs.iter().filter(|job| attempt < ATTEMPTS_MAX || job.state != backend::JobState::Failed);
-            compared.map(|job| job.version.clone()).collect()
-        };
+    let mut attempt = 0;
+    loop {
+        attempt += 1;
         let mut jobs = read_core(broker, find.clone()).await?;
-        let count = jobs.len();
-        let expected = versions(&jobs);
+        let expected: HashSet<String> = jobs.iter().map(|job| job.version.clone()).collect();
         let saved = rows.backend().save_before_command(&mut jobs).await?;
+        let (sender, counts) = std::sync::mpsc::channel();
         let find = find.clone();
-        let reply = broker.execute_if(command.clone(), move |core| versions(&find(core)) == expected).await;
+        let condition = move |core: &CoreView<'_>| {
+            let deleted = find(core);
+            let unsaved = deleted.iter().filter(|job| !expected.contains(&job.version)).count();
+            // The caller may have stopped waiting.
+            let _ = sender.send((deleted.len(), unsaved));
+            (unsaved == 0 && deleted.len() == expected.len()) || attempt >= ATTEMPTS_MAX
+        };
+        let reply = broker.execute_if(command.clone(), condition).await;
         let Some(reply) = reply.transpose() else {
             saved.discard();
+            if attempt == ATTEMPTS_MAX {
+                return Ok(Err("The broker could not check which jobs would be deleted.".to_owned()));
+            }
             continue;
         };
+        let (deleted, unsaved) = counts.try_recv().unwrap_or_default();
         let reply = check_reply(broker, reply)?;
         match &reply {
             Ok(Reply::Cleaned(changed)) if changed.is_empty() => saved.discard(),
-            Ok(_) => settle(broker, saved, jobs).await,
+            Ok(_) => {
+                saved.record_unsaved(
+                    unsaved,
+                    "Other clients kept failing or changing jobs while the copies were saved.",
+                );
+                settle(broker, saved, jobs).await;
+            }
             Err(_) => saved.discard(),
         }
-        return Ok(reply.map(|reply| (reply, count)));
+        return Ok(reply.map(|reply| (reply, deleted)));
     }
-    Ok(Err("Nothing was deleted, because the affected jobs kept changing. Try again.".to_owned()))
 }
 
 /// Settles the copies of `jobs` after their command. A job that still exists may go in a later turn, so its copy is kept.

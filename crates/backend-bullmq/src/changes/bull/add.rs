@@ -7,8 +7,8 @@ use crate::transport::keyspace::Keyspace;
 use crate::transport::value::{list, number, text};
 use onceover_backend::batch_checks::once_per_batch;
 use onceover_backend::scripted::{loose_flag, loose_number, requested_id};
-use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind};
-use redis::cmd;
+use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind, interrupt};
+use redis::{Pipeline, cmd};
 use serde_json::{Value as Json, json};
 
 /// The name of a job that is added without one. Only such a job reaches a processor without a name.
@@ -17,7 +17,7 @@ pub const DEFAULT_NAME: &str = "__default__";
 /// Fails if [`add`] would refuse the job now.
 pub async fn check_add(conn: &Connection, keyspace: &Keyspace, job: &StoredJob<'_>) -> Result<(), Error> {
     let options: Json = with_timestamp(job.options, 0).ok_or_else(foreign_options)?.parse().unwrap_or_default();
-    if options["jobId"].is_null() {
+    if options["jobId"].is_null() && job.saved_state.is_none() {
         once_per_batch(conn.check_name("next ID", keyspace), check_next_id(conn, keyspace)).await?;
     }
     Ok(())
@@ -74,10 +74,17 @@ pub async fn add(
     let (now, push, ttl) = (now.to_string(), if is_lifo { "RPUSH" } else { "LPUSH" }, ttl.unwrap_or_default());
     let args = [id.as_str(), job.name, job.data, &stored, &now, &delay, &priority, push, job.key, &ttl];
     let source = script::source(include_str!("scripts/add.lua"));
-    let response = crate::changes::script::run_add(conn, &source, &[keyspace.key("")], &args, request).await?;
-    let [decision, id] = [0, 1].map(|index| list(&response).get(index).and_then(text).unwrap_or_default());
-    if decision == "collision" {
-        return Err(collision(&id));
+    loop {
+        let response = crate::changes::script::run_add(conn, &source, &[keyspace.key("")], &args, request).await?;
+        let [decision, id] = [0, 1].map(|index| list(&response).get(index).and_then(text).unwrap_or_default());
+        if decision != "collision" {
+            return Ok(AddResult::new(Decision::parse(&decision), id));
+        }
+        if job.saved_state.is_none() {
+            return Err(collision(&id));
+        }
+        // An undo can itself have brought back that job, so it skips the number, as a duplicate add would.
+        interrupt::check()?;
+        conn.check(conn.write(Pipeline::new().cmd("INCR").arg(keyspace.key("id"))).await?.pop().unwrap_or_default())?;
     }
-    Ok(AddResult::new(Decision::parse(&decision), id))
 }

@@ -1,0 +1,66 @@
+//! Finds the adds that created saved jobs in a broker's add log, so that a replay and a bring-back do not repeat each other.
+
+use crate::adds;
+use onceover_backend::saved::deferred_id;
+use onceover_backend::status::StatusReport;
+use onceover_backend::{
+    Add, AddsMode, Backend, Decision, Error, ErrorKind, Guarded, Job, LogSelection, NewJob, QueueName, Result,
+};
+use std::collections::HashMap;
+
+/// For each ID of a copy, the adds that created such a job or deferred add, newest first.
+#[derive(Default)]
+pub(super) struct OriginalAdds(HashMap<String, Vec<LoggedAdd>>);
+
+pub(super) struct LoggedAdd {
+    at: i64,
+    pub seq: u64,
+    status: Option<Box<StatusReport>>,
+}
+
+impl OriginalAdds {
+    pub async fn read(backend: &Guarded, queue: &QueueName) -> Result<OriginalAdds> {
+        let mut found = OriginalAdds::default();
+        if !adds::has_add_log(backend) {
+            return Ok(found);
+        }
+        let mut pages = backend.adds(Some(&backend.queue_of_copy(queue).to_string()), AddsMode::Past);
+        loop {
+            let page = match pages.next().await {
+                Ok(Some(page)) => page,
+                // The queue may no longer exist.
+                Ok(None) | Err(Error { kind: ErrorKind::InvalidInput, .. }) => return Ok(found),
+                Err(error) => return Err(error),
+            };
+            for add in page.rows {
+                let id = match add.decision {
+                    Decision::Deferred | Decision::DeferredUpdated => add.key.as_deref().map(deferred_id),
+                    _ => add.job.clone().filter(|_| add.is_created()),
+                };
+                if let (Some(seq), Some(id)) = (add.seq(), id) {
+                    found.0.entry(id).or_default().push(LoggedAdd { at: add.at, seq, status: add.trace.status });
+                }
+            }
+        }
+    }
+
+    pub fn find(&self, saved: &Job) -> Option<&LoggedAdd> {
+        self.0.get(&saved.id)?.iter().find(|add| Some(add.at) <= saved.removed_at)
+    }
+}
+
+impl LoggedAdd {
+    /// Returns the number of a replay of this add, unless that is known to have had other work than `saved`.
+    pub async fn replay(&self, backend: &Guarded, queue: &QueueName, saved: &NewJob) -> Result<Option<u64>> {
+        let mut status = self.status.clone();
+        // The local engine's lists leave out the status.
+        if status.is_none() {
+            let add = Add::new(queue.clone(), 0, self.seq.to_string(), Decision::Unknown);
+            status = backend.load_add(&add).await?.and_then(|add| add.trace.status);
+        }
+        let Some(seq) = status.and_then(|status| status.replay) else { return Ok(None) };
+        let replay = backend.logged_requests(LogSelection::Range(seq, seq)).await?.pop();
+        let sent = replay.filter(|replay| replay.has_payload).map(|replay| replay.request.job);
+        Ok(sent.is_none_or(|sent| sent.name == saved.name && sent.data == saved.data).then_some(seq))
+    }
+}

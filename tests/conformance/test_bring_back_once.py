@@ -1,0 +1,133 @@
+"""A copy counts as brought back exactly if its own work was added again."""
+import os
+from pathlib import Path
+
+import pytest
+
+from conformance.drivers import HOUR
+from conformance.test_copy_matches import DEFERRING as BULLMQ_DEFERRING
+from conformance.test_replace_races import ADD_MARKERS, confirm_with_race
+from conformance.test_saved_jobs import copies, in_queue, on, rows, run, undo
+from conformance.test_saved_local import DEFERRING, push
+from kit.assertions import contains
+from kit.prompt import Prompt
+from kit.proxy import Disconnect
+
+pytestmark = pytest.mark.usefixtures("own_activity_log")
+
+
+def remove(t, job):
+    return run(*in_queue(t, "remove", job, "--yes")).stderr
+
+
+def payloads(t):
+    return sorted(row["data"]["v"] for row in rows(*in_queue(t, "jobs", "--state", "waiting")))
+
+
+def delete_file():
+    file = Path(os.environ["ONCEOVER_SAVED_JOBS"])
+    for path in file.parent.glob(file.name + "*"):
+        path.unlink()
+
+
+@on("bullmq", "bunqueue", "onceover")
+@pytest.mark.parametrize("options", [{"key": "k"}, {"jobId": "same"}], ids=["key", "id"])
+def test_an_add_that_loses_a_race_does_not_count(t, options):
+    job = t.server.add("q", {"v": "saved"}, **options)
+    output = remove(t, job)
+    code, _, other = confirm_with_race(t, ["replay", "--removed", job], lambda: t.server.add("q", {"v": "other"}, **options))
+    assert code == 3
+    remove(t, other)
+    undo(output)
+    assert payloads(t) == ["saved"]
+
+
+@on("bunqueue")
+def test_an_add_recognizes_its_job_although_the_server_encodes_the_payload_again(t):
+    texts = ['{"b":1.0,"a":[-0.0,1e21,4294967296]}', '{"name":"x","data":{"2":null}}', '{"__proto__":1}', r'"\ud83d"', "null", "[]"]
+    for number, text in enumerate(texts):
+        [added] = rows(*in_queue(t, "add", "--key", f"k{number}", "--data", text, "--yes"))
+        assert added["decision"] == "created"
+
+
+@on("onceover")
+def test_a_replay_with_another_payload_does_not_count(t):
+    job = t.server.add("q", {"v": "saved"})
+    run(*in_queue(t, "replay", job, "--data", '{"v":"other"}', "--yes"))
+    undo(remove(t, job))
+    assert payloads(t) == ["other", "saved"]
+
+
+@on("onceover")
+def test_a_replay_during_the_prompt_counts(t):
+    job = t.server.add("q", {"v": "saved"})
+    remove(t, job)
+    prompt = Prompt(*in_queue(t, "replay", "--removed", job))
+    run(*in_queue(t, "replay", "--add", t.server.wire.call("ListAdds")["data"]["newest"], "--yes"))
+    assert (prompt.confirm()[0], payloads(t)) == (3, ["saved"])
+
+
+def test_a_replay_of_a_deferred_add_counts(broker):
+    replay = ["replay", "--port", broker.port, "--queue", "q", "--yes"]
+    with broker.connect() as wire:
+        push(wire, "owner", **DEFERRING)
+        wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)
+        push(wire, "deferred", **DEFERRING)
+        broker.rpc({"type": "obliterateQueue", "queue": "q"})
+        run(*replay, "--add", 2)
+        wire.call("ACK", id=wire.call("PULL", queue="q")["job"]["id"])
+    contains(run(*replay, "--removed", "deferred:k", code=3, **broker.activity_env).stderr, "Add #3 has already replayed")
+
+
+def test_the_removed_tab_lists_the_copy_of_an_edited_job(broker):
+    with broker.connect() as wire:
+        edited, _ = (push(wire, "original") for _ in range(2))
+        wire.call("Update", id=edited, data={"v": "edited"})
+    broker.rpc({"type": "drainQueue", "queue": "q"})
+    listed = broker.rpc({"type": "jobs", "removed": "only", "limit": 10})["rows"]
+    assert [row["id"] for row in listed if row["removed"].get("copy")] == [edited]
+
+
+@on("bullmq")
+def test_a_deferred_result_does_not_name_the_owner(t):
+    output = remove(t, t.server.add("q", **BULLMQ_DEFERRING))
+    t.server.add_in_state("q", "active", **BULLMQ_DEFERRING)
+    undo(output)
+    assert ([row["saved"]["broughtBackAs"] for row in copies(t.address)], undo(output, code=3)) == (["deferred:k"], [])
+
+
+@on("bullmq")
+def test_an_unconfirmed_repeat_is_remembered(t):
+    def cut(chunk):
+        if ADD_MARKERS[0] in chunk:
+            raise Disconnect
+
+    job = t.server.add("q")
+    undo(remove(t, job))
+    t.proxy.on_request = cut
+    run(*in_queue(t, "replay", "--removed", job, "--again", "--yes"), code=1)
+    contains(run(*in_queue(t, "replay", "--removed", job, "--yes"), code=3).stderr, "not confirmed")
+
+
+@on("bull")
+def test_a_numeric_custom_id_does_not_block_an_undo(t):
+    for value in range(4):
+        t.server.add("q", {"v": value}, **({} if value else {"jobId": "6"}))
+    undo(run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr)
+    assert payloads(t) == [0, 1, 2, 3]
+
+
+@on("bullmq")
+def test_the_file_can_be_deleted_during_the_prompt(t):
+    prompt = Prompt(*in_queue(t, "remove", t.server.add("q", {"v": "saved"})))
+    delete_file()
+    undo(prompt.confirm()[2])
+    assert payloads(t) == ["saved"]
+
+
+@on("bunqueue")
+def test_deleting_the_file_during_a_removal_gives_a_warning(t):
+    for _ in range(15):
+        t.server.add("q")
+    _, error, _ = confirm_with_race(t, ["remove", "--all", "--state", "waiting"], delete_file, lambda chunk: b"Cancel" in chunk)
+    contains(error, "No copy was saved", "deleted or replaced")
