@@ -25,9 +25,12 @@
   };
 
   const ask = window.fetch;
+  const setUncountedInterval = window.setInterval;
   /** Counts the hints in the stream that has no end. */
   const listened = (answer) => {
     const hints = new TransformStream({
+      // The broker's heartbeats follow the real clock, so this repeats them on the page's.
+      start: (out) => void setUncountedInterval(() => out.enqueue(new TextEncoder().encode(':\n\n')), 10_000),
       transform: (part, out) => {
         const told = new TextDecoder().decode(part).split('data:').length - 1;
         out.enqueue(part);
