@@ -67,6 +67,16 @@ def test_a_replay_during_the_prompt_counts(t):
     assert (prompt.confirm()[0], payloads(t)) == (3, ["saved"])
 
 
+def test_a_replay_during_the_dialog_counts(broker):
+    with broker.connect() as wire:
+        push(wire, "saved")
+        change = broker.rpc({"type": "drainQueue", "queue": "q"})["savedChange"]
+        plan = broker.rpc({"type": "bringBackPreview", "id": change})["plan"]
+        run("replay", "--port", broker.port, "--queue", "q", "--add", 1, "--yes")
+        result = broker.rpc({"type": "bringBack", "id": change, "plan": plan})
+        assert (result["ok"], wire.call("Count", queue="q")["count"]) == (False, 1)
+
+
 def test_a_replay_of_a_deferred_add_counts(broker):
     replay = ["replay", "--port", broker.port, "--queue", "q", "--yes"]
     with broker.connect() as wire:

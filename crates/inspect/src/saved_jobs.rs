@@ -227,12 +227,13 @@ impl<'a> SavedSource<'a> {
         let rows = self.rows()?;
         // The plan remains available until changes are allowed.
         rows.backend().check_write(Capability::Add)?;
-        let (plan, server) =
+        let (mut plan, server) =
             self.inspector.saved.plans.take(plan, &Subject::job(Action::Replay, id))?.ok_or_else(missing_plan)?;
         if server != rows.backend().server_ids() {
             return Err(onceover_backend::Error::server_changed().into());
         }
         let copies = self.select(id).await?;
+        onceover_backend::interrupt::cancelable(plan.recheck(&copies)).await?;
         let queues = plan.queues.clone();
         let progress = plan.apply(&copies, &|_, _| {}).await;
         if let Some(connection) = self.connection {

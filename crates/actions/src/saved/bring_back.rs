@@ -186,7 +186,7 @@ impl BringBack {
         };
         let request = linked(backend.request_of_copy(&saved.copy, facts.now)?, step.seq);
         let logged_replay = match original {
-            Some(add) => add.replay(backend, &request.queue, &request.job).await?,
+            Some(add) => add.replay(backend, &request).await?,
             None => None,
         };
         let repetition = Repetition::find(saved, &request, presence, logged_replay);
@@ -303,7 +303,7 @@ impl BringBack {
         self.steps.iter().map(|step| (step.number, &*step.change, step.replays, &step.losses[..])).collect()
     }
 
-    /// Plans again after a prompt, because sending does not notice that a job's logged add has been replayed.
+    /// Plans again after a confirmation, because sending does not notice that a job's logged add has been replayed.
     pub async fn recheck(&mut self, copies: &Copies) -> Result<()> {
         if self.steps.iter().all(|step| step.seq.is_none()) {
             return Ok(());

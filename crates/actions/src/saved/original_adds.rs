@@ -4,7 +4,7 @@ use crate::adds;
 use onceover_backend::saved::deferred_id;
 use onceover_backend::status::StatusReport;
 use onceover_backend::{
-    Add, AddsMode, Backend, Decision, Error, ErrorKind, Guarded, Job, LogSelection, NewJob, QueueName, Result,
+    Add, AddRequest, AddsMode, Backend, Decision, Error, ErrorKind, Guarded, Job, LogSelection, QueueName, Result,
 };
 use std::collections::HashMap;
 
@@ -51,16 +51,21 @@ impl OriginalAdds {
 
 impl LoggedAdd {
     /// Returns the number of a replay of this add, unless that is known to have had other work than `saved`.
-    pub async fn replay(&self, backend: &Guarded, queue: &QueueName, saved: &NewJob) -> Result<Option<u64>> {
+    pub async fn replay(&self, backend: &Guarded, saved: &AddRequest) -> Result<Option<u64>> {
         let mut status = self.status.clone();
         // The local engine's lists leave out the status.
         if status.is_none() {
-            let add = Add::new(queue.clone(), 0, self.seq.to_string(), Decision::Unknown);
+            let add = Add::new(saved.queue.clone(), 0, self.seq.to_string(), Decision::Unknown);
             status = backend.load_add(&add).await?.and_then(|add| add.trace.status);
         }
         let Some(seq) = status.and_then(|status| status.replay) else { return Ok(None) };
         let replay = backend.logged_requests(LogSelection::Range(seq, seq)).await?.pop();
-        let sent = replay.filter(|replay| replay.has_payload).map(|replay| replay.request.job);
-        Ok(sent.is_none_or(|sent| sent.name == saved.name && sent.data == saved.data).then_some(seq))
+        Ok(replay.is_none_or(|replay| !replay.has_payload || has_same_work(&replay.request, saved)).then_some(seq))
     }
+}
+
+fn has_same_work(a: &AddRequest, b: &AddRequest) -> bool {
+    // The local broker formats a logged payload for editing, so equal bytes can have different text.
+    let has_same_bytes = a.packed.is_some() && a.packed == b.packed;
+    a.job.name == b.job.name && (has_same_bytes || a.job.data == b.job.data)
 }
