@@ -4,7 +4,6 @@
 with a page of its own, so that no scene depends on another.
 """
 import os
-import sys
 from urllib.parse import quote
 
 from .axe import drawn
@@ -16,14 +15,13 @@ from .programs import find_program
 from .traffic import LONG_QUEUE
 
 CHROMIUM = find_program("browser")
+# Do not add --in-process-gpu. Its thread calls setenv while other threads call getenv, which can crash Chromium at launch.
 FLAGS = [
     "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
     # Makes text as wide as in the full browser.
     "--font-render-hinting=none",
     # Each test has a new page, which discards optimized code before it has paid for its compilation.
     "--js-flags=--no-opt --no-maglev --no-flush-bytecode --min-semi-space-size=32",
-    # Each frame then passes through one process less.
-    *(["--in-process-gpu"] if sys.platform == "linux" else []),
 ]
 SIZES = [(1280, 800), (960, 600)]
 THEMES = ["dark", "light"]
