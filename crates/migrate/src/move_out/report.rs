@@ -31,9 +31,11 @@ pub(super) enum Problem {
     ScheduleOption,
     ScheduleNotPreviewed,
     ScheduleNameTaken,
+    ScheduleDeletesJob,
     ScheduleRefused,
     ScheduleChanged,
     SettingDiffers,
+    SettingDeletesJobs,
     SettingRefused,
     SettingNotPreviewed,
 }
@@ -78,11 +80,17 @@ impl Problem {
             Problem::ScheduleNameTaken => {
                 ("Kept locally because the name collides with a schedule on the server", "schedule")
             }
+            Problem::ScheduleDeletesJob => {
+                ("Kept locally because the schedule would delete a job on the server", "schedule")
+            }
             Problem::ScheduleRefused => ("Kept locally because the server refused the schedule", "schedule"),
             Problem::ScheduleChanged => {
                 ("Not moved because the local schedule was changed or removed during the move", "schedule")
             }
             Problem::SettingDiffers => ("Not copied because the server has its own setting", "setting"),
+            Problem::SettingDeletesJobs => {
+                ("Not copied because the setting could delete dead letters on the server", "setting")
+            }
             Problem::SettingRefused => ("Not copied because the server refused the setting", "setting"),
         }
     }

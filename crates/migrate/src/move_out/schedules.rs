@@ -95,7 +95,7 @@ impl Mover {
         self.server.look_up(requests.collect(), "cron").await
     }
 
-    /// Reports the schedules whose names are taken. The server does not return a schedule's payload, so one that looks the same counts
+    /// Reports the schedules whose names or keys are taken. The server does not return a schedule's payload, so one that looks the same counts
     /// as ours only if an interrupted move has sent this very definition.
     async fn check_names(&mut self, schedules: &[Schedule], journal: &Journal) -> Result<Movable, Error> {
         let mut movable = Movable::default();
@@ -113,7 +113,26 @@ impl Mover {
                 Some(record) => self.report_taken_name(schedule, &record),
             }
         }
+        movable.new = self.check_overlap_keys(movable.new).await?;
         Ok(movable)
+    }
+
+    /// Returns the schedules that are safe to send. Saving one with `preventOverlap` makes bunqueue delete the queued owner of its key.
+    async fn check_overlap_keys(&mut self, schedules: Vec<Schedule>) -> Result<Vec<Schedule>, Error> {
+        let prevents_overlap =
+            |schedule: &Schedule| schedule.rule.spec.rare.as_ref().is_some_and(|rare| rare.drop_if_lost);
+        let (keyed, mut safe): (Vec<_>, Vec<_>) = schedules.into_iter().partition(prevents_overlap);
+        let request = |Schedule { rule, .. }: &Schedule| json!({ "cmd": "GetDeduplicationJobId", "queue": rule.spec.queue, "deduplicationId": rule.dedup_key.as_deref() });
+        let responses = self.server.require(keyed.iter().map(request).collect()).await?;
+        for (schedule, response) in keyed.into_iter().zip(responses) {
+            let Some(owner) = response["data"]["jobId"].as_str() else {
+                safe.push(schedule);
+                continue;
+            };
+            let detail = format!("job {owner} holds its key; let that job run or remove it, then repeat the move");
+            self.report.skip(Problem::ScheduleDeletesJob, &label(&schedule), &detail);
+        }
+        Ok(safe)
     }
 
     fn report_taken_name(&mut self, schedule: &Schedule, record: &Value) {

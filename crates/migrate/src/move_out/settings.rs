@@ -22,6 +22,8 @@ struct Setting {
     read: (Value, &'static str),
     kind: Kind,
     write: Value,
+    /// The command that counts the server's dead letters, if the setting could delete them.
+    count_at_risk: Option<Value>,
 }
 
 enum Kind {
@@ -53,7 +55,7 @@ impl Mover {
                 break;
             }
             let requests = settings.iter().flat_map(|setting| match &setting.kind {
-                Kind::Value { .. } => vec![setting.read.0.clone()],
+                Kind::Value { .. } => [&setting.read.0].into_iter().chain(&setting.count_at_risk).cloned().collect(),
                 Kind::Stop { count_jobs, .. } => vec![setting.read.0.clone(), count_jobs.clone()],
             });
             let mut responses = self.server.send(requests.collect()).await?.into_iter();
@@ -109,10 +111,12 @@ impl Setting {
             value.map_err(|reason| (Problem::SettingRefused, reason))
         };
         let remote = next(self.read.1);
+        let at_risk = if self.count_at_risk.is_some() { next("/counts/failed")? } else { json!(0) };
         match &self.kind {
             Kind::Value { local, default } => match remote? {
                 remote if remote == *local => Ok(false),
-                remote if remote == *default => Ok(true),
+                remote if remote == *default && at_risk == 0 => Ok(true),
+                remote if remote == *default => Err((Problem::SettingDeletesJobs, format!("the server has {at_risk}"))),
                 remote => Err((Problem::SettingDiffers, format!("the server has {remote}"))),
             },
             Kind::Stop { .. } => {
@@ -148,6 +152,7 @@ impl Owner<'_> {
             read: (self.command(read.0, json!({})), read.1),
             kind,
             write: self.command(write.0, write.1),
+            count_at_risk: None,
         }
     }
 }
@@ -192,7 +197,14 @@ fn queue_settings(queue: &str, settings: &QueueSettings) -> Vec<Setting> {
     let stall = config("stall settings", "GetStallConfig", "SetStallConfig", stall.0, stall.1);
     let dlq = (dlq_config(&settings.dlq), dlq_config(&defaults.dlq));
     let dlq = config("dead-letter settings", "GetDlqConfig", "SetDlqConfig", dlq.0, dlq.1);
+    let count_at_risk = keeps_fewer(&settings.dlq, &defaults.dlq).then(|| owner.command("GetJobCounts", json!({})));
+    let dlq = dlq.map(|setting| Setting { count_at_risk, ..setting });
     [rate, concurrency, stall, dlq].into_iter().flatten().collect()
+}
+
+fn keeps_fewer(local: &DlqConfig, default: &DlqConfig) -> bool {
+    let expires_sooner = local.max_age.is_some_and(|age| default.max_age.is_none_or(|default| age < default));
+    expires_sooner || local.max_entries.is_some_and(|limit| limit < DEFAULT_MAX_DEAD_LETTERS)
 }
 
 fn stall_config(stall: &StallConfig) -> Value {
