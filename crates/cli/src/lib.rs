@@ -67,9 +67,8 @@ pub fn run(request: Request) -> u8 {
 }
 
 /// Runs a command, and records it if it is a change.
-async fn execute(mut request: Request) -> Result<u8, Error> {
-    request.no_save |= saved::is_turned_off(&request.address);
-    let saved_jobs = SavedJobs::from_env().turned_off(request.no_save);
+async fn execute(request: Request) -> Result<u8, Error> {
+    let saved_jobs = SavedJobs::from_env().turned_off(request.no_save || saved::is_turned_off(&request.address));
     let archive = Archive::new(&saved_jobs);
     let Some(change) = recorder::describe(&request.operation) else { return dispatch(request, None, &archive).await };
     saved_jobs.limit_warning().inspect(|warning| terminal::warn(warning));

@@ -54,6 +54,9 @@ pub struct ReplayArgs {
     removed: Option<String>,
     /// Instead of id or add: the ID of a change, to bring back all jobs that it removed.
     change: Option<String>,
+    /// With removed or change: also add jobs that were already brought back, so their work may run twice. Needs a preview's plan.
+    #[serde(default)]
+    again: bool,
     /// A replacement payload, as JSON text or an object. Defaults to the original payload.
     data: Option<String>,
     #[serde(flatten)]
@@ -105,14 +108,22 @@ impl McpServer {
     )]
     async fn replay_add(&self, Parameters(args): Parameters<ReplayArgs>) -> Response {
         if args.removed.is_none() && args.change.is_none() {
+            if args.again {
+                return Err("again needs removed or change.".to_owned());
+            }
             let response = self.in_queue(&args.queue, |named| replay(named, &args)).await;
             return response.map(|text| self.with_receipt(text)).map_err(|text| self.with_receipt(text));
         }
         if args.id.is_some() || args.add.is_some() || args.data.is_some() {
             return Err("removed and change cannot be combined with id, add or data.".to_owned());
         }
-        let options =
-            SavedOptions { queue: Some(args.queue), id: args.removed, change: args.change, ..SavedOptions::default() };
+        let options = SavedOptions {
+            queue: Some(args.queue),
+            id: args.removed,
+            change: args.change,
+            again: args.again,
+            ..SavedOptions::default()
+        };
         self.bring_back(options, &args.guard).await
     }
 }

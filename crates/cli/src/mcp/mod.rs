@@ -187,7 +187,8 @@ impl ServerHandler for Session {
         mut request: CallToolRequestParams,
         context: RequestContext<RoleServer>,
     ) -> Result<CallToolResponse, ErrorData> {
-        let archive = Archive::new(&self.saved_jobs);
+        // The user can change the connection's setting while this server runs.
+        let archive = Archive::new(&self.saved_jobs.clone().turned_off(crate::saved::is_turned_off(&self.address)));
         let recorder = self.recorder(&request, &archive).await;
         let Some(tool) = self.tools.get(&request.name) else {
             recorder.inspect(Recorder::refuse_as_read_only);

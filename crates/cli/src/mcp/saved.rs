@@ -13,7 +13,7 @@ impl McpServer {
         let copies = removed::open(&self.backend, &self.archive, &options, self.recorder.as_deref())
             .await
             .map_err(error_message)?;
-        let plan = BringBack::plan(&copies, false).await.map_err(error_message)?;
+        let plan = BringBack::plan(&copies, options.again).await.map_err(error_message)?;
         let warnings = plan.warnings();
         if plan.total() == 0 {
             return Err(with_warnings(&plan.summary(), &warnings));
@@ -21,11 +21,9 @@ impl McpServer {
         if let Some(response) = guard.intercept(&saved::preview(&plan), &plan.version(), &warnings) {
             return response;
         }
-        if plan.is_unverified && !guard.has_plan() {
-            return Err(format!(
-                "Nothing was changed. {} To go ahead, call the tool with preview first.",
-                text::UNVERIFIED
-            ));
+        if (plan.is_unverified || options.again) && !guard.has_plan() {
+            let risk = if plan.is_unverified { text::UNVERIFIED } else { "With again, a job's work may run twice." };
+            return Err(format!("Nothing was changed. {risk} To go ahead, call the tool with preview first."));
         }
         let sent = plan.apply(&copies, &|_, _| {}).await;
         self.recorder.as_deref().inspect(|recorder| recorder.record_bring_back(&sent));
