@@ -1,5 +1,6 @@
 """A copy counts as brought back exactly if its own work was added again."""
 import os
+import re
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,7 @@ from conformance.test_replace_races import ADD_MARKERS, confirm_with_race
 from conformance.test_saved_jobs import copies, in_queue, on, rows, run, undo
 from conformance.test_saved_local import DEFERRING, push
 from kit.assertions import contains
+from kit.mcp import Mcp
 from kit.prompt import Prompt
 from kit.proxy import Disconnect
 
@@ -67,10 +69,37 @@ def test_a_replay_during_the_prompt_counts(t):
     assert (prompt.confirm()[0], payloads(t)) == (3, ["saved"])
 
 
-def test_a_replay_during_the_dialog_counts(broker):
+@on("onceover")
+@pytest.mark.parametrize("is_replayed", [True, False])
+def test_a_replay_of_an_edited_job_gives_a_warning(t, is_replayed):
+    job = t.server.add("q", {"v": "original"})
+    t.server.wire.call("Update", id=job, data={"v": "edited"})
+    remove(t, job)
+    if is_replayed:
+        run(*in_queue(t, "replay", "--add", t.server.wire.call("ListAdds")["data"]["newest"], "--yes"))
+    output = run(*in_queue(t, "replay", "--removed", job, "--yes")).stderr
+    assert ("may already have done the work" in output, payloads(t)[0]) == (is_replayed, "edited")
+
+
+@on("bullmq")
+def test_mcp_repeats_a_job_only_after_a_preview(t):
+    job = t.server.add("q", {"v": "saved"})
+    undo(remove(t, job))
+    call = {"queue": "q", "removed": job, "again": True}
+    with Mcp("mcp", t.address, "--allow-changes") as mcp:
+        assert not mcp.call("replay_add", **call)[0]
+        plan = re.search(r'"plan": "(\w+)"', mcp.call("replay_add", **call, preview=True)[1])[1]
+        assert [mcp.call("replay_add", **call, plan=plan)[0] for _ in range(2)] == [True, False]
+    assert payloads(t) == ["saved", "saved"]
+
+
+@pytest.mark.parametrize("is_single", [True, False])
+def test_a_replay_during_the_dialog_counts(broker, is_single):
     with broker.connect() as wire:
         push(wire, "saved")
         change = broker.rpc({"type": "drainQueue", "queue": "q"})["savedChange"]
+        if is_single:
+            change = "saved:1"
         plan = broker.rpc({"type": "bringBackPreview", "id": change})["plan"]
         run("replay", "--port", broker.port, "--queue", "q", "--add", 1, "--yes")
         result = broker.rpc({"type": "bringBack", "id": change, "plan": plan})

@@ -113,6 +113,20 @@ def test_a_database_error_leaves_the_outcome_open(t, command, state, name, is_co
     assert [row["data"] for row in copies(t.address)] == ([{"v": "old"}] if is_committed else [])
 
 
+@on("bunqueue")
+@pytest.mark.parametrize(("command", "state", "name"), [
+    (["release", "k"], "waiting", "RemoveJobDeduplicationKey"),
+    (["pause"], "waiting", "Pause"),
+    (["clean", "--state", "completed", "--older-than", "0"], "completed", "Clean"),
+])
+def test_a_database_error_leaves_other_changes_open_too(t, command, state, name):
+    def hook(request, forward):
+        return {"ok": False, "error": "Internal server error"} if request["cmd"] == name else forward(request)
+
+    t.server.add_in_state("q", state, key="k")
+    contains(run_through(t, hook, command, code=1).stderr, "may have been")
+
+
 @on("bullmq")
 def test_a_flow_stays_whole_if_one_of_its_queues_becomes_read_only(t):
     leaf = {"name": "leaf", "queueName": "q", "opts": {"jobId": "leaf"}}

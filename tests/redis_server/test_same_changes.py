@@ -79,6 +79,18 @@ def test_removals(mail):
     same(mail.result("pauseQueue", queue=mail.id), ("gone", "Queue `mail` was not found."))
 
 
+def test_obliterate_counts_the_jobs_that_cannot_come_back(mail):
+    mail.add("a")
+    if mail.is_bullmq:
+        mail.local.do("flow", tree={"name": "parent", "queueName": "mail", "children": [{"name": "child", "queueName": "mail"}]})
+    else:
+        mail.wire.call("PUSH", queue="mail", data={}, jobId="child", parentId="pending")
+        mail.wire.call("PUSH", queue="mail", data={}, dependsOn=["child"], childrenIds=["child"])
+    contains(mail.local.preview("obliterate", mail.id)["copies"]["text"], "A copy of 3 jobs", "2 jobs of a flow")
+    change = mail.local.purge("obliterate", mail.id)["savedChange"]
+    same(mail.ask("bringBackPreview", id=change)["deletedTotal"], 1)
+
+
 def test_obliterate_says_what_becomes_of_schedules(mail):
     mail.add("a")
     if mail.is_bullmq:

@@ -4,6 +4,7 @@
 use crate::bunqueue::last_read;
 use crate::checked::{self, Checkpoint};
 use crate::connection::Command;
+use crate::response::check_stored;
 use crate::{Client, ServerKind, parse};
 use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal, RowLinks, interrupt, sleep};
 use serde_json::{Value, json};
@@ -119,7 +120,7 @@ impl Client {
             command["mayDelete"] = json!([version]);
         }
         let response = if change == JobChange::Remove && self.kind == ServerKind::Bunqueue {
-            last_read::remove(self, checkpoint, &checked, &record, &command).await?
+            check_stored(last_read::remove(self, checkpoint, &checked, &record, &command).await?)?
         } else {
             self.connection.execute_checked(checkpoint, Command::Tree(&command)).await?
         };
@@ -128,7 +129,6 @@ impl Client {
             Ok(response) if response["data"]["removed"] == false => Outcome::Stale,
             Ok(_) => Outcome::Applied,
             Err(rejection) if rejection.is_unexpected_deletion() => Outcome::Stale,
-            Err(rejection) if rejection.is_storage_error() => return Err(rejection.into_write_error()),
             Err(rejection) => Outcome::Refused(Error::from(rejection).message),
         })
     }

@@ -4,7 +4,7 @@
 use crate::connection::{ANY_SIZE, Command, Connection, Transport};
 use crate::pipeline::Pipelined;
 use crate::rate_limit;
-use crate::response::{Response, classify, is_rate_limited};
+use crate::response::{Response, check_stored, classify, is_rate_limited};
 use onceover_backend::budget::Backoff;
 use onceover_backend::{Error, ErrorKind};
 use std::sync::atomic::Ordering;
@@ -38,7 +38,7 @@ impl Connection {
         Checkpoint(self.waits.load(Ordering::Relaxed))
     }
 
-    /// Sends a command at most once. Fails with [`ErrorKind::Unconfirmed`] if the response is lost.
+    /// Sends a command at most once. Fails with [`ErrorKind::Unconfirmed`] if the outcome is unknown.
     pub(crate) async fn execute_checked(&self, since: Checkpoint, command: Command<'_>) -> Result<Response, Error> {
         let mut slot = self.lock_checked(since).await?;
         let exchange = self.exchange_once(slot.take().ok_or_else(outdated)?, command, ANY_SIZE).await;
@@ -47,7 +47,7 @@ impl Connection {
         if is_rate_limited(&response.tree) {
             return Err(outdated());
         }
-        classify(response.tree)
+        check_stored(classify(response.tree)?)
     }
 
     /// Works like [`Connection::execute_checked`] for several commands in one write. One that the rate limit refuses has no response.

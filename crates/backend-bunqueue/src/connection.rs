@@ -5,7 +5,7 @@ use crate::identity::{Identity, Pin};
 use crate::link::Link;
 use crate::pipeline::{self, Pipelined};
 use crate::rate_limit;
-use crate::response::{Response, classify, is_rate_limited};
+use crate::response::{Response, check_stored, classify, is_rate_limited};
 use crate::subscription::Subscription;
 use crate::transport::{Dial, Stream};
 use bytes::{Bytes, BytesMut};
@@ -149,8 +149,8 @@ impl Connection {
         self.execute_command(Command::Tree(&command)).await
     }
 
-    /// Sends a command at most once, on a connection that has just responded. Fails with [`ErrorKind::Unconfirmed`] if the response
-    /// is lost.
+    /// Sends a command at most once, on a connection that has just responded. Fails with [`ErrorKind::Unconfirmed`] if the outcome
+    /// is unknown.
     pub(crate) async fn execute_command(&self, command: Command<'_>) -> Result<Response, Error> {
         let mut slot = self.transport.lock().await;
         // Another task's request may have lost the connection since then.
@@ -159,7 +159,7 @@ impl Connection {
         }
         match self.send_once(&mut slot, command, ANY_SIZE).await {
             Err(_) if slot.is_none() => Err(Error::unconfirmed(&self.endpoint())),
-            response => Ok(response?.0),
+            response => check_stored(response?.0),
         }
     }
 

@@ -5,7 +5,7 @@ use crate::onceover::logged_add::{job_fields, requests};
 use crate::packed::PackedRecord;
 use crate::{Client, Push, ServerKind, parse, replay};
 use onceover_backend::budget::{LARGE_BYTES, ROUND_TRIP_BYTES};
-use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, Tie, check_size};
+use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, check_size};
 use onceover_backend::{AddRequest, AddsMode, Decision, Error, ErrorKind, Job, LogSelection, Pages};
 use onceover_engine::model::job_spec::Payload;
 use onceover_wire::json::to_json;
@@ -138,7 +138,7 @@ impl Client {
             fields[name] = record[name].clone();
         }
         Ok(Some(JobCopy {
-            tie: if links.is_in_flow { Some(Tie::Flow) } else { links.is_scheduled.then_some(Tie::Schedule) },
+            tie: links.tie(),
             queued_at: record["runAt"].as_f64().unwrap_or(0.0) as i64,
             // Generated IDs increase.
             rank: record["customId"].is_null().then_some(0),

@@ -2,7 +2,7 @@
 
 use crate::{Client, JobList, Row, ServerKind, replay};
 use onceover_backend::{
-    Consequence, Error, FAILED_NOT_EDITABLE, Job, JobAction, JobChange, JobLinks, JobState, WaitingParent,
+    Consequence, Error, FAILED_NOT_EDITABLE, Job, JobAction, JobChange, JobLinks, JobState, Refusal, WaitingParent,
 };
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -51,6 +51,8 @@ impl Client {
         let needs_search = jobs.iter().any(|job| (is_removal && can_be_awaited(job)) || can_withdraw(job));
         let search = if needs_search { self.awaited_jobs().await? } else { Arc::default() };
         let awaited = &search.awaited;
+        let may_expire = is_retry && jobs.iter().any(|job| job.links.expires_at.is_some());
+        let now = if may_expire { self.now().await? } else { i64::MIN };
         let mut links = Vec::with_capacity(jobs.len());
         for job in jobs {
             let mut found = if actions.contains(&JobAction::Replay) {
@@ -63,6 +65,9 @@ impl Client {
                     found.unsupported.push((JobAction::Edit, FAILED_NOT_EDITABLE.to_owned()));
                 }
                 found.consequences.extend((job.links.stalls > 0).then_some(Consequence::MayHaveSucceeded));
+            }
+            if job.links.expires_at.is_some_and(|at| at <= now) {
+                found.unsupported.push((JobAction::Change(JobChange::Retry), Refusal::Expired.to_string()));
             }
             if can_withdraw(job) && awaited.contains_key(&job.id) {
                 found.consequences.push(Consequence::WithdrawsResult);

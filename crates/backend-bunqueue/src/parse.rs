@@ -101,6 +101,8 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
             depends_on: job["dependsOn"].as_array().into_iter().flatten().filter_map(string).collect(),
             repeats: job["repeat"].is_object(),
             has_deferred_add: record.has_deferred_add == Some(true),
+            is_tied: crate::replay::links(job).tie().is_some(),
+            expires_at: job["createdAt"].as_f64().zip(job["ttl"].as_f64()).map(|(at, ttl)| (at + ttl) as i64),
             stalls: record.stall_count.unwrap_or(0),
             add_number: None,
             origin: Some(crate::replay::origin(job)),

@@ -57,6 +57,14 @@ impl From<Rejection> for Error {
     }
 }
 
+/// Fails if a database error leaves the outcome of a change unknown.
+pub(crate) fn check_stored(response: Response) -> Result<Response, Error> {
+    match response {
+        Err(rejection) if rejection.is_storage_error() => Err(rejection.into_write_error()),
+        response => Ok(response),
+    }
+}
+
 pub fn is_rate_limited(response: &Value) -> bool {
     response["error"] == "Rate limit exceeded"
 }

@@ -36,7 +36,7 @@ pub enum Purge {
 }
 
 /// A job that a [`Purge`] selects.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct ListedJob {
     pub id: String,
     pub state: JobState,
@@ -48,6 +48,8 @@ pub struct ListedJob {
     pub repeats: bool,
     /// Whether the purge has to keep the job for other work.
     pub is_needed: bool,
+    /// See [`RowLinks::is_tied`](crate::RowLinks::is_tied).
+    pub is_tied: bool,
 }
 
 /// Only [`Guarded::plan_purge`] creates one.

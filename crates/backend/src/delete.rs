@@ -6,8 +6,8 @@ use crate::purge_saver::PurgeSaver;
 use crate::saved::{Fate, ListOrder};
 use crate::saving::Saved;
 use crate::{
-    AddJob, AddResult, Backend, Capability, CleanBatch, Cleaned, Decision, Deletions, Error, ErrorKind, Guarded, Job,
-    JobChange, JobState, Key, ListedJob, Outcome, Purge, QueueName, Result, System, Target,
+    AddJob, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, Decision, Deletions, Error, ErrorKind,
+    Guarded, Job, JobChange, JobState, Key, ListedJob, Outcome, Purge, QueueName, Result, System, Target,
 };
 use onceover_engine::model::key::{self, DecisionCode};
 use serde_json::Value;
@@ -66,7 +66,7 @@ impl Guarded {
                 return self.backend.purge_jobs(queue, purge, batch).await;
             }
             let saved = saver.save(batch).await?;
-            let outcomes = self.backend.purge_jobs(queue, purge, batch).await;
+            let outcomes = self.backend.purge_jobs(queue, purge, &saver.invalidate_edited(batch)).await;
             saver.settle(saved, outcomes.clone());
             outcomes
         });
@@ -172,12 +172,23 @@ impl Guarded {
         Ok(WorkAtRisk { jobs, has_leftover: false })
     }
 
+    /// Returns whether a job was copied in another version than the one that the add may delete.
+    fn has_other_copy(&self, request: &AddRequest, jobs: &[Job]) -> bool {
+        let Some(versions) = &request.may_delete else { return false };
+        let mut copies = jobs.iter().filter_map(|job| job.copied.as_ref());
+        self.system() != System::Onceover && copies.any(|copied| !copied.are_in(&versions.join(" ")))
+    }
+
     pub(crate) async fn send_add(&self, plan: &AddJob, at_risk: WorkAtRisk) -> Result<Option<AddResult>> {
         let WorkAtRisk { mut jobs, has_leftover } = at_risk;
         if plan.request.job.replace && self.backend.keeps_former_owner().await? {
             jobs.retain(|job| !job.state.is_unfinished());
         }
         let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
+        if self.has_other_copy(&plan.request, &jobs) {
+            saved.discard();
+            return Ok(None);
+        }
         let mut added = match self.backend.add(&plan.request).await {
             Ok(Some(added)) => added,
             not_added => return saved.settle_together(jobs.len(), not_added.map(|_| Outcome::Stale)).map(|_| None),

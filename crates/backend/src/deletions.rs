@@ -19,12 +19,17 @@ pub(crate) fn with_deferred_add(mut job: Job, has_deferred_add: bool) -> Job {
     job
 }
 
+fn with_tie(mut job: Job, is_tied: bool) -> Job {
+    job.links.is_tied = is_tied;
+    job
+}
+
 pub(crate) fn of_target(target: &Target<Job>) -> Job {
     with_deferred_add(target.job.clone(), target.consequences.contains(&Consequence::DeletesDeferredAdd))
 }
 
 pub(crate) fn of_listed(queue: &QueueName, job: &ListedJob) -> Job {
-    with_deferred_add(named_job(queue, &job.id, job.state), job.has_deferred_add)
+    with_deferred_add(with_tie(named_job(queue, &job.id, job.state), job.is_tied), job.has_deferred_add)
 }
 
 /// Returns the row that stands for a key's deferred add.
@@ -61,7 +66,11 @@ impl Deletions for PurgeQueue {
 
 impl Deletions for RemoveFlow {
     fn deletions(&self) -> Rows<'_> {
-        Box::new(self.jobs.iter().map(|job| with_deferred_add(job.clone(), self.with_deferred_add.contains(&job.id))))
+        Box::new(self.jobs.iter().map(|job| {
+            // The first step of a bunqueue chain has no tie, but every job of a BullMQ flow has one.
+            let is_tied = job.links.is_tied || job.queue.prefix.is_some();
+            with_deferred_add(with_tie(job.clone(), is_tied), self.with_deferred_add.contains(&job.id))
+        }))
     }
 }
 

@@ -115,6 +115,10 @@ pub struct RowLinks {
     /// The job adds its next run when it completes.
     pub repeats: bool,
     pub has_deferred_add: bool,
+    /// Whether the job is known to have a [`Tie`](crate::saved::Tie). On Redis, only the jobs of a plan have been checked.
+    pub is_tied: bool,
+    /// After this time, the server deletes the job whenever it is queued.
+    pub expires_at: Option<i64>,
     /// How often the job has stalled.
     pub stalls: u64,
     /// Increases with each job that the server creates. Only the local broker reports it.

@@ -198,9 +198,14 @@ impl Guarded {
         Ok(self.plan(plan))
     }
 
-    async fn select(&self, action: JobAction, selection: Selection, jobs: Vec<Job>) -> Result<Targets<Job>> {
+    async fn select(&self, action: JobAction, selection: Selection, mut jobs: Vec<Job>) -> Result<Targets<Job>> {
         let twins = self.twins(action, jobs.iter().collect()).await?;
         let links = self.links_with(&twins, action, &jobs).await?;
+        if self.system().is_on_redis() {
+            for (job, links) in jobs.iter_mut().zip(&links) {
+                job.links.is_tied = links.tie().is_some();
+            }
+        }
         let capabilities = self.capabilities();
         let candidates = jobs.into_iter().zip(links).map(|(job, links)| Candidate {
             queue: job.queue.to_string(),

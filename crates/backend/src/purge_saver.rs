@@ -6,6 +6,8 @@ use crate::saved::ListOrder;
 use crate::saving::{Saved, Uncommitted};
 use crate::{Error, ErrorKind, Guarded, Job, ListedJob, Outcome, QueueName, Result};
 use parking_lot::Mutex;
+use std::borrow::Cow;
+use std::collections::HashSet;
 use tokio::task::JoinHandle;
 
 pub(crate) struct PurgeSaver<'a> {
@@ -17,11 +19,20 @@ pub(crate) struct PurgeSaver<'a> {
     next: Mutex<Option<JoinHandle<Saved>>>,
     /// The previous batch. Settling it would have to wait for that commit.
     unsettled: Mutex<Option<(Saved, Result<Vec<Outcome>>)>>,
+    /// The IDs of the jobs whose copies differ from their listed versions.
+    edited: Mutex<HashSet<String>>,
 }
 
 impl<'a> PurgeSaver<'a> {
     pub(crate) fn new(backend: &'a Guarded, queue: &'a QueueName, jobs: &'a [ListedJob]) -> PurgeSaver<'a> {
-        PurgeSaver { backend, queue, rest: Mutex::new(jobs), next: Mutex::default(), unsettled: Mutex::default() }
+        PurgeSaver {
+            backend,
+            queue,
+            rest: Mutex::new(jobs),
+            next: Mutex::default(),
+            unsettled: Mutex::default(),
+            edited: Mutex::default(),
+        }
     }
 
     /// Returns once the batch's copies are on the disk. Batches must come in order, and all but the last must have the same size.
@@ -43,6 +54,18 @@ impl<'a> PurgeSaver<'a> {
         saved.ok_or_else(|| Error::new(ErrorKind::Other, "Saving the jobs failed with an internal error."))
     }
 
+    /// Makes the edited jobs of a saved batch stale, even if their edits have since been reverted.
+    pub(crate) fn invalidate_edited<'b>(&self, batch: &'b [ListedJob]) -> Cow<'b, [ListedJob]> {
+        let edited = self.edited.lock();
+        let mut jobs = Cow::Borrowed(batch);
+        for (index, job) in batch.iter().enumerate() {
+            if edited.contains(&job.id) {
+                jobs.to_mut()[index].version.clear();
+            }
+        }
+        jobs
+    }
+
     pub(crate) fn settle(&self, saved: Saved, outcomes: Result<Vec<Outcome>>) {
         *self.unsettled.lock() = Some((saved, outcomes));
     }
@@ -56,7 +79,13 @@ impl<'a> PurgeSaver<'a> {
 
     async fn read(&self, batch: &[ListedJob]) -> Result<Uncommitted> {
         let mut jobs: Vec<Job> = batch.iter().map(|job| of_listed(self.queue, job)).collect();
-        self.backend.read_batch(&mut jobs, ListOrder::NextLast).await
+        let copies = self.backend.read_batch(&mut jobs, ListOrder::NextLast).await?;
+        for (job, listed) in jobs.iter().zip(batch) {
+            if job.copied.as_ref().is_some_and(|copied| !copied.are_in(&listed.version)) {
+                self.edited.lock().insert(job.id.clone());
+            }
+        }
+        Ok(copies)
     }
 
     fn start_commit(&self, batch: Uncommitted) {

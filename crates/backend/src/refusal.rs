@@ -1,5 +1,6 @@
 //! The rules for which actions a job allows. They are the same for every backend and every front end.
 
+use crate::saved::Tie;
 use crate::{Capabilities, Capability, Consequence, Job, JobChange, JobState, Outcome};
 
 pub const FAILED_NOT_EDITABLE: &str =
@@ -49,6 +50,11 @@ pub struct JobLinks {
 }
 
 impl JobLinks {
+    pub fn tie(&self) -> Option<Tie> {
+        let ties = [(self.is_in_flow, Tie::Flow), (self.is_scheduled, Tie::Schedule), (self.is_in_group, Tie::Group)];
+        ties.into_iter().find_map(|(applies, tie)| applies.then_some(tie))
+    }
+
     /// Returns the links that follow from the job's state alone.
     pub fn of_state(state: JobState) -> JobLinks {
         JobLinks {
@@ -82,6 +88,11 @@ pub enum Refusal {
     /// The job has completed, and the user did not ask to retry completed jobs.
     #[error("The job has completed. Completed jobs are retried only when they are selected explicitly.")]
     Completed,
+    /// A bunqueue job's `ttl` counts from its add, and applies only while the job is queued.
+    #[error(
+        "The job's `ttl` has expired, so the server would delete it instead of running it. Replay the job to add it with a new `ttl`."
+    )]
+    Expired,
     /// The job is listed, but its record does not exist.
     #[error("The job's record no longer exists. Only its ID can be removed.")]
     Gone,

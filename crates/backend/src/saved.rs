@@ -111,6 +111,8 @@ pub struct JobCopy {
     /// Orders the jobs with the same `queued_at`, before their IDs do. `None` if only the order of a list shows that.
     pub rank: Option<i64>,
     /// Identifies all that was copied, in a form of the backend's choice. Empty if [`Job::version`] already does that.
+    /// [`Writer::work_versions`](crate::Writer::work_versions) and [`ListedJob::version`](crate::ListedJob::version) must contain its first
+    /// word, except on an Onceover broker, whose versions count edits.
     pub version: String,
 }
 
@@ -120,6 +122,15 @@ pub struct CopiedVersions {
     pub job: String,
     /// `None` if the removal must not delete a deferred add.
     pub deferred_add: Option<String>,
+}
+
+impl CopiedVersions {
+    /// Returns whether `versions` has the content of each copy. If not, the job was edited between the two reads, and a second edit could
+    /// make it match `versions` again.
+    pub(crate) fn are_in(&self, versions: &str) -> bool {
+        let mut copied = self.deferred_add.iter().chain([&self.job]);
+        copied.all(|version| versions.contains(version.split(' ').next().unwrap_or_default()))
+    }
 }
 
 /// What is known about a saved copy. Scripts rely on these field names.
@@ -220,6 +231,8 @@ pub struct Forecast {
     pub retention: Option<&'static str>,
     pub saved: u64,
     pub unsaved: u64,
+    /// The jobs with a [`Tie`], which cannot be brought back.
+    pub tied: u64,
     /// The completed jobs, which get no copies.
     pub completed: u64,
     /// Why the first unsaved job cannot be saved.
@@ -294,6 +307,7 @@ impl Guarded {
                     forecast.unsaved += (sizes.len() + jobs.len()) as u64;
                     continue;
                 }
+                forecast.tied += jobs.iter().filter(|job| job.links.is_tied).count() as u64;
                 let measured = self.read(self.backend.payload_sizes(&jobs)).await;
                 sizes.extend(measured.unwrap_or_else(|error| vec![Err(error); jobs.len()]));
                 for bytes in sizes {

@@ -72,6 +72,7 @@ pub(crate) fn plain_job(key: u64) -> Job {
         last_heartbeat: Timestamp(1_000),
         attempts: 0,
         stall_count: 0,
+        edits: 0,
         progress: 0.0,
         result: Blob::Absent,
         delivery: None,

@@ -206,6 +206,7 @@ fn job(
         last_heartbeat: created_at,
         attempts: 0,
         stall_count: 0,
+        edits: 0,
         progress: 0.0,
         fingerprint,
         spec,

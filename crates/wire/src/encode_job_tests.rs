@@ -46,6 +46,7 @@ fn record(spec: JobSpec) -> JobRecord {
         last_heartbeat: at(0),
         attempts: 0,
         stall_count: 0,
+        edits: 0,
         progress: 0.0,
         result: Blob::Absent,
         delivery: None,

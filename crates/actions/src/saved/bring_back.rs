@@ -27,6 +27,8 @@ const KEY_WAS_FREE: &str =
     "The job's key or ID may have been free since the removal, so a later add may already have done the work.";
 const MAY_BE_OLDER: &str =
     "If another client edited the job or reused its ID during the removal, the copy has the earlier version.";
+const OTHER_REPLAY: &str =
+    "has replayed the job's add, with a name or payload that differs from the copy. It may already have done the work.";
 const NEW_NODE: &str = "Redis may have had a failover since the removal.";
 const MAY_BE_ROLLED_BACK: &str =
     "If the server has lost recent writes, the job may have returned to its queue, and its work may run twice.";
@@ -64,6 +66,8 @@ struct Step {
     losses: Vec<String>,
     /// The job's add in a broker's log.
     seq: Option<u64>,
+    /// The add that had replayed that add at the time of the preview.
+    logged_replay: Option<u64>,
     /// See [`BringBack::recheck`].
     is_outdated: bool,
 }
@@ -182,6 +186,7 @@ impl BringBack {
             replays: saved.replays,
             losses: Vec::new(),
             seq: original.map(|add| add.seq),
+            logged_replay: None,
             is_outdated: false,
         };
         let request = linked(backend.request_of_copy(&saved.copy, facts.now)?, step.seq);
@@ -189,7 +194,9 @@ impl BringBack {
             Some(add) => add.replay(backend, &request).await?,
             None => None,
         };
-        let repetition = Repetition::find(saved, &request, presence, logged_replay);
+        step.logged_replay = logged_replay.map(|replay| replay.seq);
+        let exact_replay = logged_replay.filter(|replay| replay.has_same_work).map(|replay| replay.seq);
+        let repetition = Repetition::find(saved, &request, presence, exact_replay);
         if let Some(repetition) = &repetition
             && !(self.repeats && (self.is_single || !repetition.is_on_server()))
         {
@@ -205,9 +212,27 @@ impl BringBack {
             }
             step.losses = plan.prediction.loss_versions();
         }
+        if can_be_duplicate {
+            self.warnings.add(KEY_WAS_FREE, saved, KEY_WAS_FREE);
+        }
+        if let Some(repetition) = repetition {
+            self.warnings.add(repetition.name(), saved, repetition.reason + " Its work may run twice.");
+        } else if let Some(seq) = step.logged_replay {
+            self.warnings.add(OTHER_REPLAY, saved, format!("Add #{seq} {OTHER_REPLAY}"));
+        }
+        self.record_doubts(backend, saved, presence);
+        if self.sample.len() < SAMPLE_ROWS {
+            self.sample.push(Job { removed_at: None, ..job.clone().truncated(SAMPLE_BYTES_MAX) });
+        }
+        self.queues.insert(job.queue.clone());
+        self.steps.push(step);
+        Ok(())
+    }
+
+    fn record_doubts(&mut self, backend: &Guarded, saved: &SavedJob, presence: Option<&Presence>) {
+        let job = &saved.copy.job;
         let was_running = "The job was active, so its worker may have finished the work.";
         let doubts = [
-            (can_be_duplicate, KEY_WAS_FREE),
             (!saved.is_confirmed, text::UNCONFIRMED),
             (!saved.is_confirmed && backend.system() == System::Bunqueue, MAY_BE_OLDER),
             (job.state == JobState::Active, was_running),
@@ -215,9 +240,6 @@ impl BringBack {
         ];
         for (_, doubt) in doubts.into_iter().filter(|(applies, _)| *applies) {
             self.warnings.add(doubt, saved, doubt);
-        }
-        if let Some(repetition) = repetition {
-            self.warnings.add(repetition.name(), saved, repetition.reason + " Its work may run twice.");
         }
         if let Some(Presence::Unknown(cause)) = presence {
             self.warnings.add("unread", saved, format!("Cannot check whether the server already has the job. {cause}"));
@@ -228,12 +250,6 @@ impl BringBack {
         } else if saved.has_new_node {
             self.warnings.add(NEW_NODE, saved, format!("{NEW_NODE} {MAY_BE_ROLLED_BACK}"));
         }
-        if self.sample.len() < SAMPLE_ROWS {
-            self.sample.push(Job { removed_at: None, ..job.clone().truncated(SAMPLE_BYTES_MAX) });
-        }
-        self.queues.insert(job.queue.clone());
-        self.steps.push(step);
-        Ok(())
     }
 
     /// Records an add's prediction, and returns whether to send it. A duplicate is not sent, because it could extend a TTL.
@@ -308,10 +324,10 @@ impl BringBack {
         if self.steps.iter().all(|step| step.seq.is_none()) {
             return Ok(());
         }
-        let current: HashSet<i64> =
-            BringBack::plan(copies, self.repeats).await?.steps.iter().map(|step| step.number).collect();
+        let steps = BringBack::plan(copies, self.repeats).await?.steps;
+        let current: HashSet<_> = steps.iter().map(|step| (step.number, step.logged_replay)).collect();
         for step in &mut self.steps {
-            step.is_outdated = !current.contains(&step.number);
+            step.is_outdated = !current.contains(&(step.number, step.logged_replay));
         }
         Ok(())
     }
@@ -379,7 +395,7 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
         return Err(refused("Another job took the key or ID after the preview."));
     }
     if step.is_outdated || !copies.archive.claim(step.number, step.replays).map_err(storage)? {
-        return Err(refused("Another command or window has brought the job back since the preview."));
+        return Err(refused("Another command or window has replayed the job or brought it back since the preview."));
     }
     let sent = match adds::send(backend, plan).await {
         // The claim remains, so that the job is not added twice.

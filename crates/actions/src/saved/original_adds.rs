@@ -18,6 +18,14 @@ pub(super) struct LoggedAdd {
     status: Option<Box<StatusReport>>,
 }
 
+/// An add that has replayed a job's original add.
+#[derive(Clone, Copy)]
+pub(super) struct LoggedReplay {
+    pub seq: u64,
+    /// False if the replay is known to have had another name or payload than the copy.
+    pub has_same_work: bool,
+}
+
 impl OriginalAdds {
     pub async fn read(backend: &Guarded, queue: &QueueName) -> Result<OriginalAdds> {
         let mut found = OriginalAdds::default();
@@ -50,8 +58,7 @@ impl OriginalAdds {
 }
 
 impl LoggedAdd {
-    /// Returns the number of a replay of this add, unless that is known to have had other work than `saved`.
-    pub async fn replay(&self, backend: &Guarded, saved: &AddRequest) -> Result<Option<u64>> {
+    pub async fn replay(&self, backend: &Guarded, saved: &AddRequest) -> Result<Option<LoggedReplay>> {
         let mut status = self.status.clone();
         // The local engine's lists leave out the status.
         if status.is_none() {
@@ -60,7 +67,8 @@ impl LoggedAdd {
         }
         let Some(seq) = status.and_then(|status| status.replay) else { return Ok(None) };
         let replay = backend.logged_requests(LogSelection::Range(seq, seq)).await?.pop();
-        Ok(replay.is_none_or(|replay| !replay.has_payload || has_same_work(&replay.request, saved)).then_some(seq))
+        let has_same_work = replay.is_none_or(|replay| !replay.has_payload || has_same_work(&replay.request, saved));
+        Ok(Some(LoggedReplay { seq, has_same_work }))
     }
 }
 

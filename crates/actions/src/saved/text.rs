@@ -32,6 +32,10 @@ pub async fn forecast(backend: &Guarded, plan: &dyn Deletions) -> Option<CopiesN
         }
         (Some(period), jobs) => sentences.push(format!("A copy of {} will be kept {period}.", plural(jobs, "job"))),
     }
+    if forecast.tied > 0 {
+        let jobs = plural(forecast.tied, "job");
+        sentences.push(format!("{jobs} of a flow, schedule or group cannot be brought back."));
+    }
     if forecast.completed > 0 {
         sentences.push("Completed jobs are not saved.".to_owned());
     }

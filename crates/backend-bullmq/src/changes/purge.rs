@@ -61,8 +61,9 @@ pub async fn targets(
 }
 
 fn parse(row: &Value, state: JobState) -> Option<ListedJob> {
-    let [id, version, key, deferred, needed] = list(row) else { return None };
-    let [holds_key, has_deferred_add, is_needed] = [key, deferred, needed].map(|flag| number(flag) == Some(1));
+    let [id, version, key, deferred, needed, tied] = list(row) else { return None };
+    let [holds_key, has_deferred_add, is_needed, is_tied] =
+        [key, deferred, needed, tied].map(|flag| number(flag) == Some(1));
     Some(ListedJob {
         id: text(id)?,
         state,
@@ -71,6 +72,7 @@ fn parse(row: &Value, state: JobState) -> Option<ListedJob> {
         has_deferred_add,
         repeats: false,
         is_needed,
+        is_tied,
     })
 }
 

@@ -5,12 +5,14 @@ use crate::changes::{script, versions};
 use crate::keys::refresh::{batches_by_server, read_current};
 use crate::keys::reused_owner::ReuseCheck;
 use crate::layout::waiting::WaitingJobs;
+use crate::transport::budget::Headroom;
 use crate::transport::connection::{Connection, Retry};
 use crate::transport::error;
 use crate::transport::keyspace::Keyspace;
 use crate::transport::servers::Servers;
 use crate::transport::socket::Socket;
 use crate::transport::value::{list, number, text};
+use onceover_backend::saved::COPY_BYTES_MAX;
 use onceover_backend::{Error, ErrorKind, Key, Outcome, Verdict};
 use redis::{Pipeline, RedisResult, Value};
 
@@ -169,6 +171,7 @@ async fn release_without_script(conn: &Connection, key: &Key, with_deferred: boo
         .filter(|_| with_deferred)
         .and_then(|version| Some(version.split_once(' ')?.1.to_owned()));
     let copied = copied_version(key);
+    let headroom = if copied.is_empty() { None } else { Some(conn.headroom().await?) };
     let exchange = move |raw: &mut Socket| {
         let [key, hash, deferred] = &expected.redis_keys;
         let (mut check, mut change) = (Pipeline::new(), Pipeline::new());
@@ -181,7 +184,9 @@ async fn release_without_script(conn: &Connection, key: &Key, with_deferred: boo
         change.cmd("MULTI");
         let checked: Vec<Value> = check.ignore_errors().query(raw)?;
         // Always run the transaction: even an empty one clears the `WATCH`.
-        if is_unchanged(&checked, &expected, deferred_id.as_deref()) && watch_copied(raw, deferred, &copied)? {
+        if is_unchanged(&checked, &expected, deferred_id.as_deref())
+            && headroom.map_or(Ok(true), |headroom| watch_copied(raw, deferred, &copied, headroom))?
+        {
             change.cmd("DEL").arg(key);
             if with_deferred {
                 change.cmd("DEL").arg(deferred);
@@ -199,13 +204,19 @@ async fn release_without_script(conn: &Connection, key: &Key, with_deferred: boo
 }
 
 /// Watches a deferred add, and returns whether it still has the version of its copy.
-fn watch_copied(raw: &mut Socket, hash: &str, copied: &str) -> RedisResult<bool> {
-    if copied.is_empty() {
-        return Ok(true);
+fn watch_copied(raw: &mut Socket, hash: &str, copied: &str, headroom: Headroom) -> RedisResult<bool> {
+    let mut measure = Pipeline::new();
+    measure.cmd("WATCH").arg(hash).cmd("HSTRLEN").arg(hash).arg("data");
+    let (_, size): (Value, Value) = measure.ignore_errors().query(raw)?;
+    // The copy's payload has passed the same checks.
+    if let Some(bytes) = number(&size).map(i64::unsigned_abs)
+        && (bytes > COPY_BYTES_MAX || headroom.check_read("a payload", bytes).is_err())
+    {
+        return Ok(false);
     }
     let mut read = Pipeline::new();
-    read.cmd("WATCH").arg(hash).cmd("HMGET").arg(hash).arg(&versions::FIELDS);
-    let (_, fields): (Value, Value) = read.ignore_errors().query(raw)?;
+    read.cmd("HMGET").arg(hash).arg(&versions::FIELDS);
+    let (fields,): (Value,) = read.ignore_errors().query(raw)?;
     let fields = std::array::from_fn(|index| list(&fields).get(index).and_then(text));
     Ok(versions::content_version(fields.each_ref().map(Option::as_deref)) == copied)
 }

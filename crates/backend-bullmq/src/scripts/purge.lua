@@ -31,19 +31,26 @@ end
 
 local function read_job(id)
   local hash = base .. id
-  local fields = redis.pcall('HMGET', hash, 'deid', 'parentKey', 'rjk', 'timestamp', 'processedOn', 'finishedOn', 'data', 'name', 'opts',
-    'priority', 'delay')
+  local fields = redis.pcall('HMGET', hash, 'deid', 'parentKey', 'rjk', 'timestamp', 'processedOn', 'finishedOn', 'priority', 'delay')
   local job = {id = id, key = fields[1] and redis.pcall('GET', base .. 'de:' .. fields[1]) == id and fields[1]}
   local facts = job.key and redis.call('HGETALL', base .. 'dn:' .. job.key) or {}
   job.has_deferred_add = #facts > 0
-  for index = 4, 11 do table.insert(facts, fields[index] or '') end
-  job.version = redis.sha1hex(table.concat(facts, ' '))
+  job.has_parent_or_schedule = fields[2] or fields[3] or string.match(id, '^repeat:')
+  for index = 4, 8 do table.insert(facts, fields[index] or '') end
+  local deferred_version = job.has_deferred_add and content_version(base .. 'dn:' .. job.key) or ''
+  job.version = content_version(hash) .. deferred_version .. redis.sha1hex(table.concat(facts, ' '))
   if mode == 'drain' then
     job.is_needed = job.has_deferred_add or is_awaited(hash, fields[2]) or continues_schedule(id, fields[3])
   elseif mode == 'obliterate' then
     job.is_needed = fields[2] and is_awaited_outside(hash)
   end
   return job
+end
+
+local function is_tied(job)
+  local hash = base .. job.id
+  return job.has_parent_or_schedule
+    or redis.call('EXISTS', hash .. ':dependencies', hash .. ':processed', hash .. ':failed', hash .. ':unsuccessful') > 0
 end
 
 local function delete_job(job)
@@ -73,7 +80,8 @@ function steps.list()
   local rows = {}
   for index, id in ipairs(members(ARGV[3], ARGV[4], ARGV[5])) do
     local job = read_job(id)
-    rows[index] = {id, job.version, job.key and 1 or 0, job.has_deferred_add and 1 or 0, job.is_needed and 1 or 0}
+    rows[index] = {id, job.version, job.key and 1 or 0, job.has_deferred_add and 1 or 0, job.is_needed and 1 or 0,
+      is_tied(job) and 1 or 0}
   end
   return rows
 end

@@ -15,6 +15,6 @@ end
 -- Identifies a hash together with its content and delay. Returns nil if it has no payload.
 local function work_version(hash)
   local version, has_payload = content_version(hash)
-  return has_payload and redis.sha1hex(hash .. version .. (redis.call('HMGET', hash, 'delay')[1] or '')) or nil
+  return has_payload and version .. redis.sha1hex(hash .. (redis.call('HMGET', hash, 'delay')[1] or '')) or nil
 end
 

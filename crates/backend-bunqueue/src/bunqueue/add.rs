@@ -15,7 +15,9 @@ use serde_json::json;
 pub async fn work_versions(client: &Client, jobs: &[Job]) -> Result<Vec<String>, Error> {
     let mut versions = Vec::new();
     for job in jobs {
-        versions.extend(read_job(client, &job.id).await?.as_ref().map(work_version));
+        let Some(record) = client.record(&job.id).await? else { continue };
+        versions.extend(parse::job(&record).as_ref().map(work_version));
+        versions.push(crate::copies::version(&record));
     }
     Ok(versions)
 }

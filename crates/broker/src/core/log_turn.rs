@@ -12,6 +12,11 @@ use onceover_engine::time::Timestamp;
 use onceover_store::{Storage, StoreError};
 use std::time::Instant;
 
+fn is_schedule_run(add: &LoggedAdd) -> bool {
+    let LoggedAdd::Decided(record) = add else { return false };
+    record.replay_of.is_none() && record.add.spec.rare.as_ref().is_some_and(|rare| rare.schedule.is_some())
+}
+
 impl<S: Storage> Core<S> {
     /// Call this before the turn's commit.
     pub(super) fn announce_turn(&mut self, now: Timestamp, turn: &mut Turn) {
@@ -88,6 +93,7 @@ impl<S: Storage> Core<S> {
                     None => AddSource::Broker,
                 },
                 Origin::Inspector { call } if turn.http.contains_key(&call) => AddSource::Http,
+                Origin::Inspector { .. } if is_schedule_run(&add) => AddSource::Broker,
                 Origin::Inspector { .. } => AddSource::App,
                 Origin::Internal => AddSource::Broker,
             };

@@ -73,6 +73,8 @@ pub struct Job {
     pub data: Blob,
     /// A fingerprint of the payload, for detecting duplicates with a different payload (`EngineConfig::fingerprint`).
     pub fingerprint: u64,
+    /// Counts changes to the payload and the deferred add, so that reverting one does not restore the job's version. Not persisted.
+    pub edits: u16,
     /// The current priority, which may differ from the requested one.
     pub priority: i32,
     /// The current `lifo` flag, which may differ from the requested one.

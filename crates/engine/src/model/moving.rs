@@ -40,7 +40,7 @@ impl MoveVersion {
             // Copied, and covered by the generation, the fingerprint or `key`.
             queue: _, dedup_key: _, has_custom_id: _, data: _,
             // The history of earlier attempts, which the preview says is not copied.
-            started_at: _, last_heartbeat: _, stall_count, progress,
+            started_at: _, last_heartbeat: _, edits: _, stall_count, progress,
             // Bookkeeping, or absent while a job is queued.
             ready: _, completed_at: _, result: _, delivery: _, has_state_row: _,
         } = job;

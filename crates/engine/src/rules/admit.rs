@@ -150,7 +150,7 @@ impl Engine {
             Action::RejectDependents(entry) => Err(Rejection::CannotReplace(owner(self, entry).1)),
             Action::Defer { owner, entry } => {
                 self.set_key_ttl(entry, None, None);
-                self.job_mut(owner).rare_mut().deferred_add = Some(Box::new(add.clone()));
+                self.job_mut(owner).set_deferred_add(add.clone());
                 self.dirty.job(owner);
                 let id = self.job(owner).id.clone();
                 Ok(self.deduplicated(now, add, (owner, id), "keepLast", effects))
@@ -260,6 +260,7 @@ impl Engine {
             last_heartbeat: created_at,
             attempts: 0,
             stall_count: 0,
+            edits: 0,
             progress: 0.0,
             result: Blob::Absent,
             delivery: None,
@@ -298,13 +299,16 @@ impl Engine {
         }
     }
 
-    /// Applies a finished owner's deferred add as an ordinary add. If its job ID is in use, drops the ID so that the payload is not
-    /// discarded.
-    pub(crate) fn admit_deferred(&mut self, now: Timestamp, mut add: Add, effects: &mut Effects) {
-        let taken = !matches!(self.decide_id(add.custom_id.as_ref()), Ok(IdDecision::Free | IdDecision::Retire(_)));
-        if taken {
+    /// Drops a deferred add's job ID if that is in use, so that the payload is not discarded.
+    pub(crate) fn drop_taken_id(&self, add: &mut Add) {
+        if !matches!(self.decide_id(add.custom_id.as_ref()), Ok(IdDecision::Free | IdDecision::Retire(_))) {
             add.custom_id = None;
         }
+    }
+
+    /// Applies a finished owner's deferred add as an ordinary add.
+    pub(crate) fn admit_deferred(&mut self, now: Timestamp, mut add: Add, effects: &mut Effects) {
+        self.drop_taken_id(&mut add);
         let source = Source { origin: Origin::Internal, bulk: None, replay_of: None };
         // There is no client to respond to. A rejection is recorded in the add log.
         let _ = self.admit(now, source, add, effects);
@@ -314,10 +318,11 @@ impl Engine {
     pub(crate) fn admit_scheduled(
         &mut self,
         now: Timestamp,
+        origin: Origin,
         add: Add,
         effects: &mut Effects,
     ) -> Result<Added, Rejection> {
-        self.admit(now, Source { origin: Origin::Internal, bulk: None, replay_of: None }, add, effects)
+        self.admit(now, Source { origin, bulk: None, replay_of: None }, add, effects)
     }
 
     /// Adds the next run of a repeating job. The run takes over the key even if the previous run's TTL has not expired, unless another

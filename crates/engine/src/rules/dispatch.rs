@@ -46,7 +46,7 @@ impl Engine {
             Command::Group(request) => self.dispatch_group(now, request),
             Command::Webhook(request) => self.webhook(now, request, effects)?,
             Command::DeadLetter(request) => self.dead_letters(now, request)?,
-            Command::Schedule(request) => self.dispatch_schedule(now, request, effects)?,
+            Command::Schedule(request) => self.dispatch_schedule(now, origin, request, effects)?,
             Command::Job(change) => {
                 let first = effects.attempts.len();
                 let reply = self.change_job(now, change, effects)?;

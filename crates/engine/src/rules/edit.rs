@@ -83,6 +83,7 @@ impl Engine {
     ) -> Reply {
         let fingerprint = self.fingerprint(data.as_ref());
         let job = self.job_mut(generation);
+        job.edits = job.edits.wrapping_add(u16::from(job.fingerprint != fingerprint));
         job.fingerprint = fingerprint;
         job.data = Blob::from(data.clone());
         // Keep the flow links that clients read from the payload when the payload is replaced.

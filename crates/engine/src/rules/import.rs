@@ -7,7 +7,7 @@ use crate::api::command::{
 use crate::api::effects::Effects;
 use crate::api::rejection::{Rejection, ScheduleRejection};
 use crate::api::reply::Reply;
-use crate::model::ids::{Generation, JobId};
+use crate::model::ids::{Generation, JobId, Origin};
 use crate::model::import_log::{ImportLogChange, ImportLogEntry};
 use crate::model::job::{Blob, Job, RareState, StoredState};
 use crate::model::job_state::JobState;
@@ -67,15 +67,15 @@ impl Engine {
                 Ok(open) => open,
                 Err(id) => return ImportOutcome::DependencyIdInUse(id),
             },
-            ImportedState::Failed { .. } if self.has_all_dead_letters(&job.add.spec.queue) => {
-                return ImportOutcome::DeadLettersFull;
-            }
             ImportedState::Queued
             | ImportedState::Parked
             | ImportedState::Active
             | ImportedState::Completed { .. }
             | ImportedState::Failed { .. } => Vec::new(),
         };
+        if self.would_evict(&job, &waits_for) {
+            return ImportOutcome::DeadLettersFull;
+        }
         self.release_id(now, &job.source.id);
         self.log_import(job.source.log_entry.clone());
         let was_active = job.state == ImportedState::Active;
@@ -86,6 +86,8 @@ impl Engine {
         } else {
             self.connect_to_flow(now, generation);
         }
+        // The next job's check must count the parents that fail with this one.
+        self.report_to_parents(now, effects);
         *keys += u64::from(self.jobs.get(generation).and_then(|job| self.owned_key(job)).is_some());
         let state = self.jobs.get(generation).map_or(JobState::Failed, |job| job.state_name(now));
         ImportOutcome::Job { state, key_in_use }
@@ -144,12 +146,6 @@ impl Engine {
         }
         let ids: Vec<JobId> = dependencies.iter().map(|dependency| dependency.id.clone()).collect();
         Ok(self.to_wait_for(&ids, |id| self.has_completed(id)))
-    }
-
-    fn has_all_dead_letters(&self, queue: &str) -> bool {
-        let queue = self.queues.find(queue);
-        let limit = queue.and_then(|queue| queue.settings.dlq.max_entries);
-        queue.map_or(0, |queue| queue.failed.len()) >= limit.map_or(self.config.failed_max, |limit| limit as usize)
     }
 
     fn insert_imported(&mut self, now: Timestamp, imported: ImportedJob, waits_for: Vec<JobId>) -> Generation {
@@ -236,7 +232,7 @@ impl Engine {
         if self.schedules.find(&rule.name).is_some() {
             return ImportOutcome::NameInUse;
         }
-        match self.dispatch_schedule(now, ScheduleCommand::Save(Box::new(save)), effects) {
+        match self.dispatch_schedule(now, Origin::Internal, ScheduleCommand::Save(Box::new(save)), effects) {
             Ok(_) => self.log_import(log_entry),
             Err(Rejection::Schedule(ScheduleRejection::TooMany(_))) => return ImportOutcome::TooManySchedules,
             Err(reason) => return ImportOutcome::Rejected(reason.to_string()),

@@ -1,7 +1,8 @@
 //! Imported jobs in each state, and IDs that are already in use. Every step checks the engine's invariants.
 
 use crate::api::command::{
-    Command, ImportItem, ImportOutcome, ImportedDependency, ImportedJob, ImportedState, JobCommand, Query, SourceJob,
+    Command, DeadLetterCommand, DlqPatch, ImportItem, ImportOutcome, ImportedDependency, ImportedJob, ImportedState,
+    JobCommand, Query, SourceJob,
 };
 use crate::api::reply::Reply;
 use crate::model::ids::{Generation, JobId};
@@ -148,4 +149,25 @@ fn a_completed_custom_id_is_reused_unless_it_is_older_than_the_log() {
     assert_eq!(import(&mut harness, &[unlogged]), [ImportOutcome::PossiblyCompleted]);
     let flow = [parent("parent", &child), child];
     assert_eq!(import(&mut harness, &flow), [JobState::WaitingChildren, JobState::Waiting].map(imported));
+}
+
+#[test]
+fn an_import_evicts_no_dead_letter() {
+    let mut child = ImportedJob { attempts: 2, ..job("child", ImportedState::Active) };
+    let rare =
+        RareOptions { parent_id: Some(JobId::parse("parent")), fail_parent_on_failure: true, ..RareOptions::default() };
+    Arc::make_mut(&mut child.add.spec).rare = Some(Box::new(rare));
+    let parent = parent("parent", &child);
+    let dead = job("dead", failed());
+    for jobs in [[&child, &parent, &dead], [&parent, &child, &dead]] {
+        for limit in 1..=4 {
+            let mut harness = Harness::new();
+            let patch = DlqPatch { max_entries: Some(limit), ..DlqPatch::default() };
+            harness.request(Command::DeadLetter(DeadLetterCommand::Configure { queue: "q".into(), patch }));
+            import(&mut harness, &[job("local", failed())]);
+            let outcomes = import(&mut harness, &jobs.map(Clone::clone));
+            assert_eq!(outcomes.contains(&ImportOutcome::DeadLettersFull), limit < 4);
+            assert_eq!(state(&mut harness, "local"), Some(JobState::Failed));
+        }
+    }
 }

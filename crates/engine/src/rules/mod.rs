@@ -25,6 +25,7 @@ mod flow_push;
 mod flow_results;
 mod group;
 mod import;
+mod import_room;
 mod inspect;
 mod invariants;
 mod key_records;

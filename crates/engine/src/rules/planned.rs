@@ -6,6 +6,7 @@ use crate::api::reply::Reply;
 use crate::api::worker_command::Claim;
 use crate::model::ids::JobId;
 use crate::model::job::{Job, StoredState};
+use crate::model::job_spec::Add;
 use crate::model::key::FreedBy;
 use crate::rules::notify::notify_command;
 use crate::state::Engine;
@@ -20,7 +21,8 @@ impl Job {
         let times = [Some(self.created_at), self.started_at, self.completed_at].map(|at| at.map(|at| at.0));
         (self.state_name(now).as_str(), self.attempts, times, self.fingerprint, self.has_deferred_add())
             .hash(&mut hasher);
-        (self.priority, self.run_at.0).hash(&mut hasher);
+        let is_deferring = self.state == StoredState::Active && self.has_deferred_add();
+        (self.priority, self.run_at.0, (!is_deferring).then_some(self.edits)).hash(&mut hasher);
         hasher.finish()
     }
 
@@ -31,8 +33,15 @@ impl Job {
         };
         let mut hasher = DefaultHasher::new();
         let options = format!("{:?}", deferred.spec);
-        (self.version(now), options, &deferred.custom_id, deferred.data.as_deref()).hash(&mut hasher);
+        (self.version(now), self.edits, options, &deferred.custom_id, deferred.data.as_deref()).hash(&mut hasher);
         hasher.finish()
+    }
+
+    pub(crate) fn set_deferred_add(&mut self, add: Add) {
+        let slot = &mut self.rare_mut().deferred_add;
+        let is_edit = slot.as_ref().is_some_and(|old| old.data != add.data || old.spec != add.spec);
+        *slot = Some(Box::new(add));
+        self.edits = self.edits.wrapping_add(u16::from(is_edit));
     }
 
     /// Returns whether an add with `keepLastIfActive` will become a job when this one finishes.

@@ -9,7 +9,7 @@ use crate::api::event::EventKind;
 use crate::api::notice::Field;
 use crate::api::rejection::{Rejection, ScheduleRejection};
 use crate::api::reply::{Reply, ScheduleReply};
-use crate::model::ids::Generation;
+use crate::model::ids::{Generation, Origin};
 use crate::model::job::StoredState;
 use crate::model::job_state::JobState;
 use crate::model::key::FreedBy;
@@ -40,6 +40,7 @@ impl Engine {
     pub(crate) fn dispatch_schedule(
         &mut self,
         now: Timestamp,
+        origin: Origin,
         request: ScheduleCommand,
         effects: &mut Effects,
     ) -> Result<Reply, Rejection> {
@@ -70,7 +71,7 @@ impl Engine {
                 if let Some(may_delete) = may_delete {
                     self.check_deletions(now, &schedule.add(), &may_delete)?;
                 }
-                self.add_run(schedule.id, now, effects);
+                self.add_run(schedule.id, now, origin, effects);
                 found(self, &name).map(|schedule| Reply::Schedule(ScheduleReply::One(schedule)))
             }
         }
@@ -154,13 +155,13 @@ impl Engine {
             return;
         }
         schedule.executions += 1;
-        self.add_run(id, now, effects);
+        self.add_run(id, now, Origin::Internal, effects);
     }
 
-    fn add_run(&mut self, id: ScheduleId, now: Timestamp, effects: &mut Effects) {
+    fn add_run(&mut self, id: ScheduleId, now: Timestamp, origin: Origin, effects: &mut Effects) {
         let schedule = self.schedules.get(id).expect("a schedule that runs is there");
         let (rule, add) = (schedule.rule.clone(), schedule.add());
-        let added = self.admit_scheduled(now, add, effects);
+        let added = self.admit_scheduled(now, origin, add, effects);
         let (outcome, job) = match added {
             Ok(added) if added.duplicate.is_none() => (RunOutcome::Added, Some(added.id)),
             Ok(added) => (RunOutcome::Deduplicated, Some(added.id)),

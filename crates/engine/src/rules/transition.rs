@@ -12,10 +12,12 @@ use crate::state::Engine;
 use crate::state::timers::Timer;
 use crate::time::{Millis, Timestamp};
 
-/// Returns the first millisecond at which `now > createdAt + ttl`, when a queued job expires.
-fn expires_at(job: &Job) -> Option<Timestamp> {
-    let ttl = job.spec.rare.as_ref()?.ttl?;
-    Some(job.created_at.plus(Millis(ttl.0.saturating_add(1))))
+impl Job {
+    /// Returns the first millisecond at which `now > createdAt + ttl`, when a queued job expires.
+    pub fn expires_at(&self) -> Option<Timestamp> {
+        let ttl = self.spec.rare.as_ref()?.ttl?;
+        Some(self.created_at.plus(Millis(ttl.0.saturating_add(1))))
+    }
 }
 
 impl Engine {
@@ -39,7 +41,7 @@ impl Engine {
                 if !job.ready {
                     self.timers.cancel(job.run_at, Timer::Promote(generation));
                 }
-                if let Some(at) = expires_at(job) {
+                if let Some(at) = job.expires_at() {
                     self.timers.cancel(at, Timer::JobExpiry(generation));
                 }
                 let (queue, was_ready) = (job.queue, job.ready);
@@ -85,7 +87,7 @@ impl Engine {
                 } else {
                     self.timers.set(job.run_at, Timer::Promote(generation));
                 }
-                if let Some(at) = expires_at(job) {
+                if let Some(at) = job.expires_at() {
                     self.timers.set(at, Timer::JobExpiry(generation));
                 }
             }

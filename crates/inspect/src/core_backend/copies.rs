@@ -1,8 +1,8 @@
 //! Reads jobs and deferred adds exactly as they are stored.
 
-use crate::core_backend::jobs::describe;
+use crate::core_backend::jobs::{describe, tie};
 use crate::core_backend::{failure, read};
-use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, Tie};
+use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy};
 use onceover_backend::{Job, Result};
 use onceover_backend_bunqueue::{Push, copy_options, packed_copy};
 use onceover_broker::{BrokerHandle, CoreView};
@@ -92,10 +92,9 @@ fn options_of(job: &EngineJob) -> String {
 
 fn copy_of(core: &CoreView<'_>, job: &EngineJob, options: String) -> CopyRead {
     let data = core.payload_of(job).map_err(|error| failure(format!("Cannot read a payload: {error}.")))?;
-    let is_in_flow = job.parent_id().is_some() || !job.children_ids().is_empty() || !job.depends_on().is_empty();
     let mut copy = packed_copy(describe(core, job), options, data)?;
     copy.job.runs_at = Some(job.run_at.0);
-    copy.tie = if is_in_flow { Some(Tie::Flow) } else { job.repeats().then_some(Tie::Schedule) };
+    copy.tie = tie(job);
     copy.queued_at = job.run_at.0;
     copy.rank = job.generation.0.try_into().ok();
     Ok(Some(copy))

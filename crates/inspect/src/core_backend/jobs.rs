@@ -3,6 +3,7 @@
 use crate::core_backend::{failure, read, write};
 use crate::jobs::allowed::refusal;
 use crate::query::local_key;
+use onceover_backend::saved::Tie;
 use onceover_backend::{
     self as backend, Consequence, Content, JobAction, JobChange, JobLinks, JobOrigin, JobState, Outcome, QueueName,
     Result, RowLinks, Target, TwinSearch, WaitingParent,
@@ -28,6 +29,11 @@ pub(super) fn planned(version: &str, may_affect_flow: bool) -> Result<PlannedJob
     let numbers = version.split_once('.').and_then(|(generation, version)| number(generation).zip(number(version)));
     let (generation, version) = numbers.ok_or_else(|| failure("The job was not read from this broker.".to_owned()))?;
     Ok(PlannedJob { generation: Generation(generation), version, may_affect_flow })
+}
+
+pub(super) fn tie(job: &Job) -> Option<Tie> {
+    let is_in_flow = job.parent_id().is_some() || !job.children_ids().is_empty() || !job.depends_on().is_empty();
+    if is_in_flow { Some(Tie::Flow) } else { job.repeats().then_some(Tie::Schedule) }
 }
 
 /// Returns a job's row, without its payload.
@@ -61,6 +67,8 @@ pub fn describe(core: &CoreView<'_>, job: &Job) -> backend::Job {
             depends_on: job.depends_on().iter().map(ToString::to_string).collect(),
             repeats: job.repeats(),
             has_deferred_add: job.has_deferred_add(),
+            is_tied: tie(job).is_some(),
+            expires_at: job.expires_at().map(|at| at.0),
             stalls: job.stall_count.into(),
             add_number: Some(job.generation.0),
             origin: Some(JobOrigin { is_independent, delay_ms: job.spec.delay.0.unsigned_abs() }),
@@ -86,7 +94,7 @@ pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
         consequences: consequences.into_iter().flatten().collect(),
         failed_children: failed.chain(lost).collect(),
         is_locked: job.delivery.is_some(),
-        is_in_flow: job.parent_id().is_some() || !job.children_ids().is_empty() || !job.depends_on().is_empty(),
+        is_in_flow: tie(job) == Some(Tie::Flow),
         // The engine can remove such a job, so this is a consequence instead of a refusal.
         is_awaited: false,
         has_dependents: Some(has_dependents),

@@ -1,6 +1,6 @@
 //! Lists and removes the jobs of a cleanup, a drain or an obliteration.
 
-use crate::core_backend::jobs::{apply_plan, job_version, links};
+use crate::core_backend::jobs::{apply_plan, job_version, links, tie};
 use crate::core_backend::{failure, read, unsupported};
 use onceover_backend::budget::ENGINE_BATCH_SIZE;
 use onceover_backend::{Consequence, ErrorKind, ListedJob, Outcome, Purge, QueueName, Result};
@@ -55,6 +55,7 @@ fn select(core: &CoreView<'_>, purge: Purge, job: &Job) -> Option<ListedJob> {
         holds_key: core.engine.holds_key(job),
         has_deferred_add: job.has_deferred_add(),
         repeats: consequences.contains(&Consequence::EndsSeries),
+        is_tied: tie(job).is_some(),
         is_needed: match purge {
             // An obliteration also deletes the parents in the same queue.
             Purge::Obliterate => job.state != StoredState::Completed && parents.any(|parent| parent.queue != job.queue),

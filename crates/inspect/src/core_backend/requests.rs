@@ -14,10 +14,9 @@ use onceover_broker::{BrokerHandle, CallResponse, CoreView};
 use onceover_engine::api::command::{Command, FlowCommand, ScheduleCommand};
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::api::rejection::Rejection;
-use onceover_engine::api::reply::{Reply, ScheduleReply};
+use onceover_engine::api::reply::Reply;
 use onceover_engine::model::job_spec::Add;
 use onceover_engine::model::key::{DecisionCode, Outcome};
-use onceover_engine::model::schedule::{LastRun, RunOutcome};
 use onceover_views::compose::send::command;
 use onceover_views::payload;
 use onceover_views::text::decision::sentence;
@@ -114,13 +113,6 @@ pub async fn send(broker: &BrokerHandle, request: &AddRequest) -> Result<Option<
     match (logged, reply) {
         (_, Reply::Rejected(Rejection::UnexpectedDeletion)) => Ok(None),
         (Some((seq, record)), _) => result(seq, &record).map(Some),
-        (None, Reply::Schedule(ScheduleReply::One(schedule))) => match schedule.last {
-            Some(LastRun { outcome, job: Some(job), .. }) => {
-                let decision = if outcome == RunOutcome::Added { Decision::Created } else { Decision::ExistingKey };
-                Ok(Some(AddResult::new(decision, job.to_string())))
-            }
-            _ => Err(Error::new(ErrorKind::InvalidInput, "The add was rejected. See the add log for the reason.")),
-        },
         (None, Reply::Rejected(reason)) => Err(Error::new(ErrorKind::InvalidInput, reason.to_string())),
         (None, _) => Err(Error::new(ErrorKind::Unconfirmed, "The add is no longer in the add log.")),
     }

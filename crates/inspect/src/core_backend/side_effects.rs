@@ -12,6 +12,7 @@ use onceover_engine::api::reply::Reply;
 use onceover_engine::api::view::{JobOrder, JobsQuery, ScanAction};
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::model::job_state::JobState;
+use onceover_engine::model::key::{self, DecisionCode};
 use onceover_views::api::view::ApiError;
 use std::collections::{BTreeMap, HashSet};
 
@@ -36,20 +37,45 @@ pub fn excess_dead_letters(core: &CoreView<'_>, queue: &str, kept: usize) -> Vec
     }
 }
 
-/// Returns the jobs that this job's deferred add replaces when it becomes a job.
-pub fn replaced_by_deferred_add<'a>(core: &CoreView<'a>, job: &Job) -> Vec<&'a Job> {
-    let Some(add) = job.rare().and_then(|rare| rare.deferred_add.as_deref()) else { return Vec::new() };
-    // The key can have another owner after a release.
-    let mut jobs = core.engine.deleted_by(core.now, add);
-    jobs.retain(|other| other.is_live() && other.state != StoredState::Active);
-    let same_id = add.custom_id.as_ref().and_then(|id| core.engine.job_by_id(id));
-    jobs.extend(same_id.filter(|other| other.state == StoredState::Failed));
-    jobs
+/// Why a failure deletes a job or a deferred add. Displays as a clause.
+#[derive(Clone, Copy, strum::Display)]
+pub enum Cause {
+    #[strum(to_string = "it has `removeOnFail`")]
+    RemoveOnFail,
+    #[strum(to_string = "its queue has reached the dead letter limit")]
+    DeadLetterLimit,
+    #[strum(to_string = "the deferred add replaces it")]
+    Replaced,
+    #[strum(to_string = "it would be deduplicated or rejected")]
+    NotAdded,
 }
 
-/// Returns the jobs with `removeOnFail` among this job and the ancestors that fail with it, the dead letters that make room for the
-/// others, and the jobs that are [replaced](replaced_by_deferred_add).
-pub fn deleted_by_failure(core: &CoreView<'_>, job: &Job) -> Vec<backend::Job> {
+/// Returns the row that stands for a job's deferred add.
+fn deferred_row(core: &CoreView<'_>, job: &Job) -> backend::Job {
+    backend::Job { state: backend::JobState::Gone, version: job.work_version(core.now), ..describe(core, job) }
+}
+
+/// Returns the work that is lost when this job's deferred add is applied. The key can have another owner after a release.
+fn lost_with_deferred_add(core: &CoreView<'_>, job: &Job) -> Vec<(backend::Job, Cause)> {
+    let Some(add) = core.engine.add_after_finish(job) else { return Vec::new() };
+    let decision = core.engine.dry_run(core.now, &add).decision;
+    let is_deferred_again = matches!(decision.code, DecisionCode::NextHeld | DecisionCode::NextUpdated)
+        && decision.job.as_ref() != Some(&job.id);
+    if decision.code.outcome() != key::Outcome::Created && !is_deferred_again {
+        return vec![(deferred_row(core, job), Cause::NotAdded)];
+    }
+    let mut lost = Vec::new();
+    for other in core.engine.deleted_by(core.now, &add) {
+        if other.generation != job.generation {
+            let row = if is_deferred_again { deferred_row(core, other) } else { describe(core, other) };
+            lost.push((row, Cause::Replaced));
+        }
+    }
+    lost
+}
+
+/// Returns the work that is deleted if this job fails, along with the ancestors that fail with it.
+pub fn deleted_by_failure(core: &CoreView<'_>, job: &Job) -> Vec<(backend::Job, Cause)> {
     let mut deleted = Vec::new();
     let mut new_dead_letters: BTreeMap<&str, usize> = BTreeMap::new();
     let mut seen = HashSet::new();
@@ -59,12 +85,13 @@ pub fn deleted_by_failure(core: &CoreView<'_>, job: &Job) -> Vec<backend::Job> {
     {
         if job.spec.remove_on_fail {
             let mut row = describe(core, job);
-            // A failure turns the deferred add into a job.
+            // A failure applies the deferred add.
             row.links.has_deferred_add = false;
-            deleted.push(row);
+            deleted.push((row, Cause::RemoveOnFail));
         } else {
             *new_dead_letters.entry(&*job.spec.queue).or_default() += 1;
         }
+        deleted.extend(lost_with_deferred_add(core, job));
         if !job.spec.rare.as_ref().is_some_and(|rare| rare.fail_parent_on_failure) {
             break;
         }
@@ -76,14 +103,11 @@ pub fn deleted_by_failure(core: &CoreView<'_>, job: &Job) -> Vec<backend::Job> {
     for (queue, added) in new_dead_letters {
         let limit = core.engine.settings_of(queue).and_then(|settings| settings.dlq.max_entries);
         let limit = limit.map_or(core.engine.config().failed_max, |limit| limit as usize);
-        deleted.extend(excess_dead_letters(core, queue, limit.saturating_sub(added)));
+        let evicted = excess_dead_letters(core, queue, limit.saturating_sub(added));
+        deleted.extend(evicted.into_iter().map(|row| (row, Cause::DeadLetterLimit)));
     }
-    for replaced in replaced_by_deferred_add(core, job) {
-        let row = describe(core, replaced);
-        if deleted.iter().all(|other| other.id != row.id) {
-            deleted.push(row);
-        }
-    }
+    let mut versions = HashSet::new();
+    deleted.retain(|(row, _)| versions.insert(row.version.clone()));
     deleted
 }
 
@@ -139,6 +163,7 @@ pub async fn save_and_execute(
 async fn settle(broker: &BrokerHandle, saved: Saved, jobs: Vec<backend::Job>) {
     let outcomes = read(broker, move |core| {
         let outcome = |job: &backend::Job| match planned(&job.version, false) {
+            _ if job.state == backend::JobState::Gone => Outcome::Applied,
             Ok(job) if core.engine.job_by_generation(job.generation).is_none() => Outcome::Applied,
             _ => Outcome::Unknown(String::new()),
         };

@@ -2,7 +2,7 @@
 
 use crate::core_backend::CoreRows;
 use crate::core_backend::jobs::{job_version, planned};
-use crate::core_backend::side_effects::{deleted_by_failure, replaced_by_deferred_add, save_and_execute};
+use crate::core_backend::side_effects::{Cause, deleted_by_failure, save_and_execute};
 use crate::jobs::actions::job_gone;
 use crate::jobs::allowed::{key_taken_by, refusal};
 use crate::query::core_access::read_core;
@@ -44,7 +44,7 @@ pub async fn preview_failure(rows: &CoreRows, id: String) -> Result<JobsPreview,
             possible: 1,
             keys: u64::from(core.engine.holds_key(job)),
             note: joined(
-                dependent_note(core, job).into_iter().chain(deleted.iter().map(|row| deletion_note(core, job, row))),
+                dependent_note(core, job).into_iter().chain(deleted_by_failure(core, job).iter().map(deletion_note)),
             ),
             ..preview
         },
@@ -54,19 +54,13 @@ pub async fn preview_failure(rows: &CoreRows, id: String) -> Result<JobsPreview,
 }
 
 fn find_deleted(core: &CoreView<'_>, id: &JobId) -> Vec<backend::Job> {
-    failable(core, id).map(|job| deleted_by_failure(core, job)).unwrap_or_default()
+    let deleted = failable(core, id).map(|job| deleted_by_failure(core, job)).unwrap_or_default();
+    deleted.into_iter().map(|(job, _)| job).collect()
 }
 
-fn deletion_note(core: &CoreView<'_>, failing: &Job, job: &backend::Job) -> String {
-    let id = JobId::parse(&job.id);
-    let cause = if replaced_by_deferred_add(core, failing).iter().any(|replaced| replaced.id == id) {
-        "the deferred add replaces it"
-    } else if job.state == backend::JobState::Failed {
-        "its queue has reached the dead letter limit"
-    } else {
-        "it has `removeOnFail`"
-    };
-    format!("Job {} will be deleted, because {cause}.", short_id(&id))
+fn deletion_note((job, cause): &(backend::Job, Cause)) -> String {
+    let subject = if job.state == backend::JobState::Gone { "The deferred add of job" } else { "Job" };
+    format!("{subject} {} will be deleted, because {cause}.", short_id(&JobId::parse(&job.id)))
 }
 
 fn dependent_note(core: &CoreView<'_>, job: &Job) -> Option<String> {

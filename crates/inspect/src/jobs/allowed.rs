@@ -1,7 +1,7 @@
 //! Checks which actions a local job allows. The rules that all servers share are in [`JobAction::job_refusal`].
 
 use crate::query::key_alerts::KeyInspector;
-use onceover_backend::{JobAction, JobChange, JobLinks, JobState};
+use onceover_backend::{JobAction, JobChange, JobLinks, JobState, Refusal};
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
 use onceover_engine::model::key::KeyEntry;
@@ -18,7 +18,12 @@ pub fn refusal(core: &CoreView<'_>, action: Action, job: &Job) -> Option<String>
     let links = JobLinks::of_state(state);
     let shared = |action: JobAction| action.job_refusal(state, &links).map(|refusal| refusal.to_string());
     let only = |jobs: &str| Some(format!("The job {}. Only {jobs}.", state.predicate()));
+    let has_expired = job.expires_at().is_some_and(|at| at.is_due(core.now));
     match (action, state) {
+        (Action::Retry, JobState::Failed | JobState::Completed) if has_expired => Some(Refusal::Expired.to_string()),
+        (Action::Return, JobState::Active) if has_expired => Some(
+            "The job's `ttl` has expired, so the broker would delete it instead of running it. Mark it as failed, and then replay it.".to_owned(),
+        ),
         (Action::Retry, _) => shared(JobAction::Change(JobChange::Retry)).or_else(|| key_taken(core, job)),
         (Action::Promote, _) => shared(JobAction::Change(JobChange::Promote)),
         (Action::Edit, _) => shared(JobAction::Edit),

@@ -83,9 +83,10 @@ impl Reason {
                 "a job with the same ID completed here, possibly after an import by an earlier version of Onceover. If that \
                  was a different job, add this one again.",
             ),
-            Reason::DeadLettersFull => {
-                (Skipped, "the queue's dead letter limit is reached. Raise its maxEntries, then repeat the import.")
-            }
+            Reason::DeadLettersFull => (
+                Skipped,
+                "the queue's dead letter limit is reached, or that of a parent that would fail too. Raise its maxEntries, then repeat the import.",
+            ),
             Reason::InterruptedScheduleRun => (
                 Skipped,
                 "a scheduled run was active when bunqueue stopped. bunqueue drops it too, and the schedule adds the next one.",

@@ -132,6 +132,7 @@ impl State<'_> {
             ready: _, // Derived from `run_at`.
             data: _,
             fingerprint: _, // Derived from the payload.
+            edits: _,
             priority,
             lifo,
             created_at,

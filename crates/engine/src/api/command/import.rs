@@ -127,7 +127,7 @@ pub enum ImportOutcome {
     PossiblyCompleted,
     /// The job waits for a job that cannot be imported because its ID is in use.
     DependencyIdInUse(JobId),
-    /// The queue has reached its limit of dead letters.
+    /// The job, or an ancestor that fails with it, would evict a dead letter.
     DeadLettersFull,
     TooManySchedules,
     /// The engine rejected a schedule for this reason.

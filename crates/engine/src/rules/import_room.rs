@@ -1,0 +1,63 @@
+//! Checks that the failures that an import causes fit within the dead letter limits.
+
+use crate::api::command::{ImportedJob, ImportedState};
+use crate::model::ids::JobId;
+use crate::model::job::StoredState;
+use crate::model::job_spec::JobSpec;
+use crate::model::settings::QueueSettings;
+use crate::state::Engine;
+use std::collections::{BTreeMap, BTreeSet};
+
+fn fails_parent(spec: &JobSpec) -> bool {
+    spec.rare.as_ref().is_some_and(|rare| rare.fail_parent_on_failure)
+}
+
+impl Engine {
+    /// Returns whether the job, or an ancestor that fails with it, would evict a dead letter.
+    pub(super) fn would_evict(&self, job: &ImportedJob, waits_for: &[JobId]) -> bool {
+        if !self.fails_on_import(job, waits_for) {
+            return false;
+        }
+        let spec = &job.add.spec;
+        let mut added = BTreeMap::from([(&*spec.queue, 1)]);
+        let mut seen = BTreeSet::new();
+        let mut next = spec.rare.as_ref().and_then(|rare| rare.parent_id.as_ref()).filter(|_| fails_parent(spec));
+        while let Some(parent) = next.and_then(|id| self.jobs.by_id(id))
+            && matches!(parent.state, StoredState::Queued | StoredState::Blocked)
+            && seen.insert(parent.generation)
+        {
+            if !parent.spec.remove_on_fail {
+                *added.entry(&*parent.spec.queue).or_default() += 1;
+            }
+            next = parent.parent_id().filter(|_| fails_parent(&parent.spec));
+        }
+        added.into_iter().any(|(queue, jobs)| jobs > self.dead_letter_room(queue))
+    }
+
+    fn fails_on_import(&self, job: &ImportedJob, waits_for: &[JobId]) -> bool {
+        match job.state {
+            ImportedState::Failed { .. } => true,
+            // See `recover_active`.
+            ImportedState::Active => {
+                let settings = self.settings_of(&job.add.spec.queue);
+                let max_stalls =
+                    settings.map_or(QueueSettings::default().stall.max_stalls, |found| found.stall.max_stalls);
+                job.attempts.saturating_add(1) >= job.add.spec.max_attempts
+                    || job.stall_count.saturating_add(1) >= max_stalls
+            }
+            ImportedState::Blocked(_) => waits_for.iter().filter_map(|id| self.jobs.by_id(id)).any(|child| {
+                child.state == StoredState::Failed
+                    && child.parent_id() == Some(&job.source.id)
+                    && fails_parent(&child.spec)
+            }),
+            ImportedState::Queued | ImportedState::Parked | ImportedState::Completed { .. } => false,
+        }
+    }
+
+    fn dead_letter_room(&self, queue: &str) -> usize {
+        let queue = self.queues.find(queue);
+        let limit = queue.and_then(|queue| queue.settings.dlq.max_entries);
+        let limit = limit.map_or(self.config.failed_max, |limit| limit as usize);
+        limit.saturating_sub(queue.map_or(0, |queue| queue.failed.len()))
+    }
+}

@@ -1,0 +1,159 @@
+"""A change that is not a removal loses no job as a side effect."""
+import json
+import os
+
+import pytest
+
+from attach.test_move_safety import move
+from conformance.drivers import HOUR
+from conformance.test_saved_jobs import copies, in_queue, on, rows, run
+from conformance.test_saved_local import DEFERRING, REPLACING, fail, push, saved
+from kit.assertions import contains, until
+from kit.mcp import Mcp
+
+pytestmark = pytest.mark.usefixtures("own_activity_log")
+TTL = 300
+
+
+@pytest.fixture
+def wire(broker):
+    with broker.connect() as connection:
+        yield connection
+
+
+def start_and_outlive_ttl(wire):
+    """Returns the response to the pull of a job, once its `ttl` has expired."""
+    def start():
+        push(wire, "expired", ttl=TTL, maxAttempts=1)
+        pulled = wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)
+        return pulled["job"] and pulled
+
+    pulled = until("a job starts within its ttl", start)
+    until("the ttl has expired", lambda: wire.call("Ping")["data"]["time"] > pulled["job"]["createdAt"] + TTL)
+    return pulled
+
+
+@pytest.mark.parametrize("options", [REPLACING, DEFERRING], ids=["owner", "deferred"])
+def test_running_a_schedule_saves_what_it_replaces(broker, wire, options):
+    if options is DEFERRING:
+        push(wire, "owner", **options)
+        wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)
+    push(wire, "replaced", **options)
+    wire.call("Cron", name="n", queue="q", data={}, repeatEvery=HOUR, uniqueKey="k", dedup=options["dedup"])
+    plan = broker.rpc({"type": "runSchedulePreview", "queue": "q", "name": "n"})["plan"]
+    assert broker.rpc({"type": "runSchedule", "queue": "q", "name": "n", "plan": plan})["savedChange"]
+    assert saved(broker) == ["replaced"]
+
+
+def start_with_deferred_add(wire, value, **options):
+    owner = push(wire, "owner", **DEFERRING, **options)
+    assert wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)["job"]["id"] == owner
+    push(wire, value, **DEFERRING, **options)
+    return owner
+
+
+def payloads(wire):
+    return {job["data"]["v"] for job in wire.call("GetJobs", queue="q")["jobs"]}
+
+
+def test_a_key_with_a_deferred_add_gets_no_ttl(broker, wire):
+    def set_ttl():
+        [row] = broker.rpc({"type": "keys", "limit": 1})["rows"]
+        key = {name: row[name] for name in ("queue", "key", "ownerId", "generation")}
+        return broker.rpc({"type": "setKeyWindow", "ttlMs": HOUR, **key})
+
+    owner = start_with_deferred_add(wire, "deferred")
+    contains(set_ttl()["message"], "has a deferred add")
+    assert not fail(broker, owner).get("copies")
+    assert (payloads(wire), set_ttl()["ok"]) == ({"owner", "deferred"}, True)
+
+
+@pytest.mark.parametrize("obstacle", ["group", "waiting owner", "active owner", "extended ttl"])
+def test_a_failure_saves_the_deferred_add_that_it_loses(broker, wire, obstacle):
+    group = {"groupId": "g", "groupMaxSize": 1} if obstacle == "group" else {}
+    owners = [start_with_deferred_add(wire, "first", **group)]
+    if obstacle.endswith("owner"):
+        wire.call("RemoveJobDeduplicationKey", id=owners[0])
+    if obstacle == "active owner":
+        owners.append(start_with_deferred_add(wire, "second"))
+    elif obstacle == "extended ttl":
+        wire.call("PUSH", queue="q", data={}, uniqueKey="k", dedup={"extend": True, "ttl": HOUR})
+    else:
+        push(wire, "owner", **(group or DEFERRING))
+    previews = [fail(broker, owner) for owner in owners]
+    [lost] = set(["first", "second"][:len(owners)]) - payloads(wire)
+    contains(previews[0]["note"], "The deferred add of job")
+    assert saved(broker) == [lost]
+
+
+def test_a_failure_saves_what_the_deferred_add_of_a_parent_replaces(broker, wire):
+    wire.call("Discard", id=push(wire, "dead", jobId="reused"))
+    parent = push(wire, "parent", **DEFERRING)
+    token = wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)["token"]
+    push(wire, "deferred", jobId="reused", **DEFERRING)
+    wire.call("MoveToWait", id=parent, token=token)
+    data = {"__parentId": parent, "__parentQueue": "q"}
+    fail(broker, wire.call("PUSH", queue="children", data=data, parentId=parent, failParentOnFailure=True)["id"])
+    assert (saved(broker), payloads(wire)) == (["dead"], {"parent", "deferred"})
+
+
+@on("bunqueue")
+@pytest.mark.parametrize("options", [{}, {"uniqueKey": "k"}], ids=["default", "custom"])
+def test_a_moved_schedule_keeps_the_job_that_holds_its_key(t, wire, options):
+    job = t.server.add("q", key=options.get("uniqueKey", "cron:n"))
+    wire.call("Cron", name="n", queue="q", data={}, repeatEvery=HOUR, preventOverlap=True, **options)
+    move(t.host, t.address)
+    assert t.server.take("q") == job
+    t.server.complete("q", job)
+    if wire.call("CronList")["crons"]:
+        move(t.host, t.address)
+    assert t.server.wire.call("CronGet", name="n")["ok"]
+
+
+@on("bunqueue", "onceover")
+def test_a_job_is_not_retried_after_its_ttl(t):
+    pulled = start_and_outlive_ttl(t.server.wire)
+    expired = pulled["job"]["id"]
+    t.server.wire.call("FAIL", id=expired, token=pulled["token"], error="failed")
+    fresh = push(t.server.wire, "fresh", ttl=HOUR, maxAttempts=1)
+    t.server.fail("q", t.server.take("q"))
+    contains(run(*in_queue(t, "retry", expired, "--yes"), code=3).stderr, "`ttl` has expired")
+    run(*in_queue(t, "retry", "--all", "--yes"), code=3)
+    assert (t.server.take("q"), t.server.state("q", expired)) == (fresh, "failed")
+    assert [row["decision"] for row in rows(*in_queue(t, "replay", expired, "--yes"))] == ["created"]
+
+
+def test_a_local_job_is_not_queued_again_after_its_ttl(broker, wire):
+    job = start_and_outlive_ttl(wire)["job"]["id"]
+    contains(broker.rpc({"type": "returnJob", "id": job})["message"], "`ttl` has expired")
+    fail(broker, job)
+    contains(broker.rpc({"type": "retryJob", "id": job})["message"], "`ttl` has expired")
+    assert wire.call("GetState", id=job)["state"] == "failed"
+
+
+@on("bunqueue")
+@pytest.mark.parametrize(("config", "failed", "is_copied"), [
+    ({"maxEntries": 1}, 2, False), ({"maxAge": 1000}, 1, False), ({"maxEntries": 1}, 0, True), ({"maxEntries": 20_000}, 2, True),
+])
+def test_a_move_keeps_the_dead_letters_of_its_server(t, wire, config, failed, is_copied):
+    jobs = [t.server.add_in_state("q", "failed") for _ in range(failed)]
+    wire.call("SetDlqConfig", queue="q", config=config)
+    push(wire, "local")
+    assert ("could delete dead letters" not in move(t.host, t.address)) == is_copied
+    assert (config.items() <= t.server.wire.call("GetDlqConfig", queue="q")["config"].items()) == is_copied
+    assert [t.server.state("q", job) for job in jobs] == ["failed"] * failed
+
+
+@on("bullmq")
+def test_mcp_follows_a_changed_setting(t, tmp_path):
+    def set_saving(is_on):
+        file.write_text(json.dumps({"connections": [{"address": t.address, "savesJobs": is_on}]}))
+
+    file = tmp_path / "onceover" / "connections.json"
+    file.parent.mkdir()
+    set_saving(False)
+    with Mcp("mcp", t.address, "--allow-changes", env=os.environ | {"XDG_DATA_HOME": str(tmp_path)}) as mcp:
+        for is_on in (True, False):
+            set_saving(is_on)
+            assert mcp.call("remove_job", queue="q", id=t.server.add("q", {"v": is_on}))[0]
+    assert [row["data"] for row in copies(t.address)] == [{"v": True}]
