@@ -1,5 +1,7 @@
 """The copies are those of the deleted jobs, even if a change fails halfway, or other clients change its side effects."""
 import contextlib
+import json
+import re
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 
@@ -55,6 +57,20 @@ def test_a_flow_stays_whole_if_a_worker_takes_a_job_during_its_removal(broker, w
     result = race_with_saving(broker, {"type": "removeFlow", "id": parent, "plan": plan}, lambda: wire.call("PULL", queue="q"))
     assert [wire.call("GetState", id=job)["state"] for job in [*children, parent]] == ["active", "waiting", "waiting-children"]
     assert (result["ok"], saved(broker)) == (False, ["first"])
+
+
+def test_a_lower_limit_saves_or_counts_each_dead_letter_while_jobs_keep_failing(broker, wire):
+    for number in range(200):
+        add_dead_letter(wire, f"old{number}")
+    with ThreadPoolExecutor() as pool:
+        change = pool.submit(broker.rpc, limit_dead_letters(broker, 1))
+        while not change.done():
+            wire.call("Discard", id=push(wire, "late"))
+    text = json.dumps(change.result()).replace(",", "")
+    unsaved = sum(map(int, re.findall(r"No copy was saved of (\d+)", text)))
+    kept = saved(broker)[1:]
+    contains(text, f"Removed {len(kept) + unsaved} dead letters")
+    assert {f"old{number}" for number in range(199)} <= set(kept)
 
 
 def test_a_lower_limit_saves_the_dead_letters_that_it_evicts(broker, wire):

@@ -7,7 +7,7 @@ import pytest
 from conformance.drivers import HOUR, BullMq
 from conformance.test_copy_fates import race_with_saving
 from conformance.test_replace_races import ADD_MARKERS
-from conformance.test_saved_jobs import copies, in_queue, on, run
+from conformance.test_saved_jobs import in_queue, on, run
 from conformance.test_saved_local import DEFERRING, push, saved
 from kit.prompt import Prompt
 from redis_server.client import Client
@@ -19,9 +19,9 @@ def replace_during_edit(t, edited_at):
     """Edits the owner before request number `edited_at`, and reverts that before the add. Returns the exit code."""
     def set_payload(value):
         if isinstance(t.server, BullMq):
-            t.server.redis("HSET", f"bull:q:{job}", "data", json.dumps(value))
+            t.server.redis("HSET", f"bull:q:{job}", "data", json.dumps({"v": value}))
         else:
-            t.server.wire.call("Update", id=job, data=value)
+            t.server.wire.call("Update", id=job, data={"v": value})
 
     def on_request(chunk):
         if any(marker in chunk for marker in ADD_MARKERS):
@@ -41,9 +41,10 @@ def replace_during_edit(t, edited_at):
 
 
 @on("bullmq", "onceover")
-def test_an_add(t):
+def test_an_add(t, monkeypatch):
+    monkeypatch.setenv("ONCEOVER_SAVED_JOBS", t.host.activity_env["ONCEOVER_SAVED_JOBS"])
     refusals = next(number for number in range(100) if replace_during_edit(t, number) == 0)
-    assert (refusals > 0, [row["data"] for row in copies(t.address)]) == (True, ["deleted"])
+    assert (refusals > 0, saved(t.host)) == (True, ["deleted"])
 
 
 @pytest.mark.parametrize("victim", ["job", "deferred", "bullmq"])
