@@ -123,6 +123,13 @@ def test_a_job_is_not_retried_after_its_ttl(t):
     assert [row["decision"] for row in rows(*in_queue(t, "replay", expired, "--yes"))] == ["created"]
 
 
+@pytest.mark.parametrize(("ttl", "runs"), [(HOUR, False), (3 * HOUR, True)])
+def test_a_replay_warns_if_its_job_expires_at_once(broker, wire, ttl, runs):
+    wire.call("Cancel", id=push(wire, "old", ttl=ttl, timestamp=wire.call("Ping")["data"]["time"] - 2 * HOUR))
+    output = run("replay", "--port", broker.port, "--queue", "q", "--add", 1, "--yes").stderr
+    assert ("will delete the job" not in output, bool(wire.call("PULL", queue="q")["job"])) == (runs, runs)
+
+
 def test_a_local_job_is_not_queued_again_after_its_ttl(broker, wire):
     job = start_and_outlive_ttl(wire)["job"]["id"]
     contains(broker.rpc({"type": "returnJob", "id": job})["message"], "`ttl` has expired")

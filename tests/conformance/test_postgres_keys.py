@@ -4,6 +4,7 @@ import contextlib
 import pytest
 
 from attach.bunqueue_servers import Postgres
+from attach.test_move_safety import move
 from conformance.drivers import HOUR, TOKEN, Bunqueue
 from conformance.session import Session
 from conformance.test_replace_races import confirm_with_race, edit, replace
@@ -161,3 +162,11 @@ def test_the_owner_is_checked_again_just_before_its_removal(t):
     first = replace(t, "first")
     code, _, _ = confirm_with_race(t, ADD, lambda: edit(t, first), is_second_request_after_add)
     assert (code, t.server.data("q", first), saved(t)) == (3, {"v": "late"}, [])
+
+
+def test_a_finished_job_does_not_keep_a_schedule_from_moving(t, broker):
+    t.server.add_in_state("q", "completed", key="cron:n")
+    with broker.connect() as wire:
+        wire.call("Cron", name="n", queue="q", data={}, repeatEvery=HOUR)
+    move(broker, t.address)
+    assert t.server.wire.call("CronGet", name="n")["ok"]

@@ -18,3 +18,9 @@ def test_a_removal(t):
     output = run(*in_queue(t, "remove", "--all", "--state", "failed", "--state", "delayed", "--yes")).stderr
     contains(output, "A copy of 2 jobs", f"1 job {NOTE}")
     assert (len(copies(t.address)), len(undo(output, code=3))) == (3, 1)
+
+
+@on("bullmq")
+def test_an_ignored_repeat_option_is_no_tie(t):
+    output = run(*in_queue(t, "remove", t.server.add("q", repeat={"every": 1_000_000}), "--yes")).stderr
+    assert (NOTE in output, len(undo(output))) == (False, 1)

@@ -159,6 +159,9 @@ impl Warnings {
         {
             *last += &format!(" {}", copies.text);
         }
+        if decision.outcome() == Outcome::Created && expires_at_once(backend, plan).await? {
+            losses.push(EXPIRES_AT_ONCE.to_owned());
+        }
         if plan.prediction.has_unchecked_dependents {
             losses.push(Consequence::UncheckedDependents.to_string());
         }
@@ -194,6 +197,18 @@ impl Warnings {
 
     pub fn all(&self) -> Vec<String> {
         self.older.iter().chain(&self.losses).chain(&self.twin).cloned().collect()
+    }
+}
+
+const EXPIRES_AT_ONCE: &str = "The job's `ttl` counts from its `timestamp` and has expired, so the server will delete the job instead of \
+    running it. Add a job without `timestamp` instead.";
+
+async fn expires_at_once(backend: &Guarded, plan: &AddJob) -> Result<bool, Error> {
+    let options: serde_json::Value =
+        plan.request.options.as_deref().and_then(|text| text.parse().ok()).unwrap_or_default();
+    match (options["timestamp"].as_f64(), options["ttl"].as_f64()) {
+        (Some(start), Some(ttl)) if !backend.system().is_on_redis() => Ok(start + ttl < backend.now().await? as f64),
+        _ => Ok(false),
     }
 }
 

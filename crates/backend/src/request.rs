@@ -35,6 +35,8 @@ pub struct AddRequest {
     pub due_at: Option<i64>,
     /// On Redis, the state of the copied job that this add sends again.
     pub saved_state: Option<crate::JobState>,
+    /// Whether the job is known to come from a BullMQ queue. Its options can look like Bull's, and the queue may no longer exist.
+    pub is_bullmq: bool,
     /// The [versions](crate::Writer::work_versions) of all the work that the add may delete. `None` sets no condition.
     pub may_delete: Option<Vec<String>>,
 }

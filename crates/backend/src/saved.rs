@@ -105,6 +105,8 @@ pub struct JobCopy {
     /// What keeps the job from being added to its server on its own.
     pub tie: Option<Tie>,
     pub is_deferred_add: bool,
+    /// See [`AddRequest::is_bullmq`].
+    pub is_bullmq: bool,
     pub is_lifo: bool,
     /// The time by which the server orders the job.
     pub queued_at: i64,

@@ -52,7 +52,7 @@ export const JOB_CHANGES: Record<JobChangeId, JobChange> = {
     can: 'fail',
     needs: 'failJobs',
     title: (id) => `Fail job ${id} permanently?`,
-    effect: () => 'The job moves to the dead-letter queue and gets no more attempts. You can retry it later.',
+    effect: () => 'The job gets no more attempts. Unless it is deleted, it moves to the dead-letter queue.',
     warning: ({ state }) =>
       state === 'active'
         ? 'The worker keeps running the job, but its result will be rejected. If you retry the job meanwhile, two copies run at once.'

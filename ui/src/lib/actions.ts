@@ -142,9 +142,9 @@ function offerFor(result: ActionResult, target: Target): ToastOffer | null {
   const left = result.leftAlone;
   const copies = copiesOffer(result, target);
   if (left.length > 0) return { label: 'Show', run: () => showLeftAlone(result.message, left, copies) };
+  if (copies) return copies;
   const { seq, jobId } = result;
   if (seq != null) return { label: 'View in Adds', run: () => goAt(target, 'adds', { open: String(seq) }) };
-  if (copies) return copies;
   if (result.code !== 'keyTaken' || !jobId) return null;
   return { label: 'Show owner', run: () => goAt(target, 'jobs', { open: jobId }) };
 }

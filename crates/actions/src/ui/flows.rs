@@ -47,7 +47,7 @@ pub async fn preview(source: &dyn RowSource, id: String) -> Result<ChangePreview
     let copies = forecast(source.backend(), &*plan).await.map(|note| note.text).unwrap_or_default();
     Ok(ChangePreview {
         text: format!(
-            "{} in {} will be deleted, including payloads, results and logs: {}.{keys} {copies} Copies cannot rebuild the flow.",
+            "{} in {} will be deleted, including payloads, results and logs: {}.{keys} {copies}",
             plural(total as u64, "job"),
             queues_of(plan.jobs.iter()),
             join_list(states, "and")

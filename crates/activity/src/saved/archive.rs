@@ -19,10 +19,10 @@ const NAME_CHARS_MAX: usize = 200;
 
 /// An error ends the whole transaction, so `OR FAIL` spares SQLite a journal for each statement.
 const INSERT: &str = "INSERT OR FAIL INTO jobs (queue, change, saved_at, removed_at, position, rank, id, state, is_deferred, tie, attempts,
-  priority, added_at, runs_at, started_at, finished_at, key, name, options, error, data, packed)
+  priority, added_at, runs_at, started_at, finished_at, key, name, options, error, data, packed, is_bullmq)
   VALUES ";
 /// All rows of a statement share its first four parameters.
-const ROW: &str = "(?1, ?2, ?3, ?4, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+const ROW: &str = "(?1, ?2, ?3, ?4, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
 /// A statement for each row would take twice as long.
 const ROWS_PER_INSERT: usize = 50;
 
@@ -186,7 +186,8 @@ impl Archive {
                 copy.options,
                 error,
                 job.data.known_text(),
-                copy.packed.as_deref()
+                copy.packed.as_deref(),
+                copy.is_bullmq
             ])?;
         }
         let rows = i64::try_from(insert.raw_execute()?)?;

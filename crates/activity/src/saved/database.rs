@@ -25,6 +25,7 @@ const LOCK_WAIT: Duration = Duration::from_secs(10);
 /// Identifies the file and its format.
 const APPLICATION_ID: i64 = 0x4f53_4a31;
 
+/// The first format. See also [`migrate`].
 const SCHEMA: &str = "
 CREATE TABLE IF NOT EXISTS queues (
   number INTEGER PRIMARY KEY AUTOINCREMENT, address TEXT NOT NULL, db INTEGER NOT NULL, ids TEXT NOT NULL, prefix TEXT, name TEXT NOT NULL
@@ -228,12 +229,27 @@ fn open(path: Option<&Path>) -> Fallible<Connection> {
         _ => return Err("the file has other content".into()),
     }
     connection.execute_batch("PRAGMA secure_delete = ON; PRAGMA synchronous = NORMAL; PRAGMA temp_store = MEMORY")?;
+    migrate(&mut connection)?;
     let expired = format!("saved_at < {}", crate::recording::now() - RETENTION_MS);
     let has_expired = connection.prepare(&format!("SELECT 1 FROM jobs WHERE {expired}"))?.exists([])?;
     if has_expired {
         erase(&connection, &expired)?;
     }
     Ok(connection)
+}
+
+/// Upgrades format 0 to 1, which earlier builds can still read and write.
+fn migrate(connection: &mut Connection) -> Fallible<()> {
+    if pragma(connection, "user_version")? > 0 {
+        return Ok(());
+    }
+    let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
+    // Another process may have been first.
+    if pragma(&transaction, "user_version")? == 0 {
+        transaction
+            .execute_batch("ALTER TABLE jobs ADD is_bullmq INTEGER NOT NULL DEFAULT 0; PRAGMA user_version = 1")?;
+    }
+    Ok(transaction.commit()?)
 }
 
 /// Creates the file if necessary, and returns its absolute path, which SQLite cannot take for a URI.

@@ -16,7 +16,7 @@ const UNSETTLED: &str = "status IN ('sent', 'present')";
 const CAN_BRING_BACK: &str = "(tie IS NULL AND replayed_as IS NULL)";
 /// The columns after the number, queue, change and status.
 const COLUMNS: &str = "replays, replayed_as, id, name, state, key, attempts, priority, added_at, runs_at,
-  started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred";
+  started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred, is_bullmq";
 
 /// A queue that has copies. It appears once for each address and start of its server.
 #[derive(Clone, Debug)]
@@ -146,6 +146,7 @@ impl Selection {
             packed: row.get::<_, Option<Vec<u8>>>(20)?.map(Into::into),
             tie: row.get::<_, Option<String>>(21)?.and_then(|tie| tie.parse().ok()),
             is_deferred_add: row.get(22)?,
+            is_bullmq: row.get(23)?,
             ..JobCopy::default()
         };
         Ok(SavedJob {
@@ -157,7 +158,7 @@ impl Selection {
             has_new_node: queue.has_new_node,
             replays: row.get(4)?,
             replayed_as: row.get(5)?,
-            can_bring_back: row.get(23)?,
+            can_bring_back: row.get(24)?,
         })
     }
 }

@@ -158,9 +158,10 @@ async fn locate(servers: &Servers, request: &AddRequest) -> Result<(Connection, 
     let flavor = match &request.options {
         None => flavor::for_add(&conn, &keyspace).await?,
         Some(options) => {
-            // If the queue does not exist, only the options show the library.
-            let is_bull =
-                bull_detect::is_bull_options(options) && options.parse::<Json>().unwrap_or_default()["de"].is_null();
+            // If the queue does not exist, only the request shows the library.
+            let is_bull = !request.is_bullmq
+                && bull_detect::is_bull_options(options)
+                && options.parse::<Json>().unwrap_or_default()["de"].is_null();
             let detected = flavor::detect_one(&conn, &keyspace).await?;
             detected.unwrap_or(if is_bull { Flavor::Bull } else { Flavor::BullMq })
         }

@@ -5,10 +5,11 @@ use crate::changes::versions::{self, content_version};
 use crate::jobs::job_list::row;
 use crate::jobs::links::CHILD_KEYS;
 use crate::layout::fields::{self, Record, Selection};
+use crate::layout::flavor;
 use crate::layout::state::delayed_until;
 use crate::schedules::schedule_state::hashed_names;
 use crate::transport::connection::Connection;
-use crate::transport::keyspace::Keyspace;
+use crate::transport::keyspace::{Flavor, Keyspace, is_scheduled};
 use crate::transport::ranges::run_script;
 use crate::transport::servers::Servers;
 use crate::transport::value::{list, number, text};
@@ -23,9 +24,6 @@ const SHORT_FIELDS: [&str; 6] = ["deid", "attemptsMade", "priority", "parentKey"
 const LONG_FIELDS: [&str; 4] = ["name", "opts", "data", "failedReason"];
 /// Fewer jobs are read without a script, which a read-only user may not run.
 const SCRIPT_JOBS_MIN: usize = 40;
-/// Each tie with the hash field and the option that show it.
-const TIES: [(Tie, &str, &str); 3] =
-    [(Tie::Flow, "parentKey", "parent"), (Tie::Schedule, "rjk", "repeat"), (Tie::Group, "gid", "group")];
 
 /// Whether a job has children, and its score if it is delayed or prioritized.
 type Links = (bool, Option<String>);
@@ -64,6 +62,7 @@ pub async fn read(servers: &Servers, jobs: &[Job]) -> Result<Vec<CopyRead>, Erro
         Some(found) => found,
         None => (read_records(&conn, &hashes).await?, read_links(&conn, &keyspace, jobs).await?),
     };
+    let is_bullmq = flavor::of(&conn, &keyspace).await? == Flavor::BullMq;
     let mut copies = Vec::new();
     let mut bytes = 0;
     for (((job, hash), mut record), (has_children, score)) in jobs.iter().zip(&hashes).zip(records).zip(links) {
@@ -75,7 +74,7 @@ pub async fn read(servers: &Servers, jobs: &[Job]) -> Result<Vec<CopyRead>, Erro
         } else if let Err(error) = load_large(&conn, hash, &mut record).await {
             copies.push(Err(error));
         } else {
-            let mut copy = parse(&keyspace, job, score.as_deref(), record);
+            let mut copy = JobCopy { is_bullmq, ..parse(&keyspace, job, score.as_deref(), record) };
             if has_children || job.state == JobState::WaitingChildren {
                 copy.tie = Some(Tie::Flow);
             }
@@ -161,10 +160,21 @@ async fn load_large(conn: &Connection, hash: &str, record: &mut Record) -> Resul
     Ok(())
 }
 
+fn tie_of(id: &str, record: &Record, options: &Json) -> Option<Tie> {
+    if record.get("parentKey").is_some() || !options["parent"].is_null() {
+        return Some(Tie::Flow);
+    }
+    // The `repeat` option shows nothing, because BullMQ 6 stores it with an ordinary job.
+    if record.get("rjk").is_some() || is_scheduled(id) {
+        return Some(Tie::Schedule);
+    }
+    (record.get("gid").is_some() || !options["group"].is_null()).then_some(Tie::Group)
+}
+
 fn parse(keyspace: &Keyspace, listed: &Job, score: Option<&str>, mut record: Record) -> JobCopy {
     let options = repair_json(record.text("opts").unwrap_or("{}"));
     let parsed: Json = options.parse().unwrap_or_default();
-    let tie = TIES.into_iter().find(|(_, field, option)| record.get(field).is_some() || !parsed[option].is_null());
+    let tie = tie_of(&listed.id, &record, &parsed);
     let name = record.text("name").unwrap_or_default().to_owned();
     let delayed_score = score.filter(|_| listed.state == JobState::Delayed);
     let runs_at = delayed_score.and_then(delayed_until);
@@ -179,7 +189,7 @@ fn parse(keyspace: &Keyspace, listed: &Job, score: Option<&str>, mut record: Rec
     };
     JobCopy {
         options,
-        tie: tie.map(|(tie, ..)| tie),
+        tie,
         // Both libraries ignore `lifo` for a job with a priority.
         is_lifo: loose_flag(&parsed["lifo"]) && job.priority.unwrap_or(0) == 0,
         queued_at,
@@ -249,5 +259,10 @@ pub fn request(copy: &JobCopy) -> AddRequest {
         options = Json::Object(fields).to_string();
     }
     let add = original(&job.queue, &job.name, job.key.as_deref(), &options, job.data.text());
-    AddRequest { due_at: Some(job.runs_at.unwrap_or(0)), saved_state: Some(job.state), ..add.request }
+    AddRequest {
+        due_at: Some(job.runs_at.unwrap_or(0)),
+        saved_state: Some(job.state),
+        is_bullmq: copy.is_bullmq,
+        ..add.request
+    }
 }

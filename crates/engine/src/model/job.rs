@@ -373,7 +373,7 @@ impl Job {
     /// Returns a copy without the fields that are never persisted: the current delivery and the tokens of earlier ones.
     #[must_use]
     pub fn as_stored(&self) -> Job {
-        let mut job = Job { delivery: None, has_state_row: false, ..self.clone() };
+        let mut job = Job { delivery: None, has_state_row: false, edits: 0, ..self.clone() };
         if let Some(rare) = job.extra.rare.as_deref_mut() {
             rare.late_token = None;
             rare.timed_out.clear();

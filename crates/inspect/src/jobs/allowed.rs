@@ -22,7 +22,7 @@ pub fn refusal(core: &CoreView<'_>, action: Action, job: &Job) -> Option<String>
     match (action, state) {
         (Action::Retry, JobState::Failed | JobState::Completed) if has_expired => Some(Refusal::Expired.to_string()),
         (Action::Return, JobState::Active) if has_expired => Some(
-            "The job's `ttl` has expired, so the broker would delete it instead of running it. Mark it as failed, and then replay it.".to_owned(),
+            "The job's `ttl` has expired, so the broker would delete it instead of running it. To keep the job, use Fail permanently.".to_owned(),
         ),
         (Action::Retry, _) => shared(JobAction::Change(JobChange::Retry)).or_else(|| key_taken(core, job)),
         (Action::Promote, _) => shared(JobAction::Change(JobChange::Promote)),

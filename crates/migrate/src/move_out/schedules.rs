@@ -129,6 +129,12 @@ impl Mover {
                 safe.push(schedule);
                 continue;
             };
+            // On PostgreSQL, the server also names a job that has finished.
+            let states = self.server.require(vec![json!({ "cmd": "GetState", "id": owner })]).await?;
+            if states.iter().any(|found| matches!(found["state"].as_str(), Some("completed" | "failed" | "unknown"))) {
+                safe.push(schedule);
+                continue;
+            }
             let detail = format!("job {owner} holds its key; let that job run or remove it, then repeat the move");
             self.report.skip(Problem::ScheduleDeletesJob, &label(&schedule), &detail);
         }

@@ -116,7 +116,10 @@ impl Setting {
             Kind::Value { local, default } => match remote? {
                 remote if remote == *local => Ok(false),
                 remote if remote == *default && at_risk == 0 => Ok(true),
-                remote if remote == *default => Err((Problem::SettingDeletesJobs, format!("the server has {at_risk}"))),
+                remote if remote == *default => Err((
+                    Problem::SettingDeletesJobs,
+                    format!("dead letters on the server: {at_risk}; to apply it anyway, send SetDlqConfig there"),
+                )),
                 remote => Err((Problem::SettingDiffers, format!("the server has {remote}"))),
             },
             Kind::Stop { .. } => {
