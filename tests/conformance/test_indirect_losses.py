@@ -56,19 +56,26 @@ def payloads(wire):
     return {job["data"]["v"] for job in wire.call("GetJobs", queue="q")["jobs"]}
 
 
-def test_a_key_with_a_deferred_add_gets_no_ttl(broker, wire):
-    def set_ttl():
-        [row] = broker.rpc({"type": "keys", "limit": 1})["rows"]
+@pytest.mark.parametrize("sender", ["ui", "client"])
+@pytest.mark.parametrize("end", ["completed", "failed"])
+def test_a_later_ttl_does_not_discard_a_deferred_add(broker, wire, sender, end):
+    owner = push(wire, "owner", **DEFERRING)
+    token = wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)["token"]
+    push(wire, "deferred", **DEFERRING)
+    if sender == "ui":
+        row = broker.rpc({"type": "key", "queue": "q", "key": "k"})["row"]
         key = {name: row[name] for name in ("queue", "key", "ownerId", "generation")}
-        return broker.rpc({"type": "setKeyWindow", "ttlMs": HOUR, **key})
+        assert broker.rpc({"type": "setKeyWindow", "ttlMs": HOUR, **key})["ok"]
+    else:
+        wire.call("PUSH", queue="q", data={}, uniqueKey="k", dedup={"extend": True, "ttl": HOUR})
+    if end == "completed":
+        wire.call("ACK", id=owner, token=token)
+    else:
+        assert not fail(broker, owner).get("copies")
+    assert wire.call("PULL", queue="q")["job"]["data"] == {"v": "deferred"}
 
-    owner = start_with_deferred_add(wire, "deferred")
-    contains(set_ttl()["message"], "has a deferred add")
-    assert not fail(broker, owner).get("copies")
-    assert (payloads(wire), set_ttl()["ok"]) == ({"owner", "deferred"}, True)
 
-
-@pytest.mark.parametrize("obstacle", ["group", "waiting owner", "active owner", "extended ttl"])
+@pytest.mark.parametrize("obstacle", ["group", "waiting owner", "active owner"])
 def test_a_failure_saves_the_deferred_add_that_it_loses(broker, wire, obstacle):
     group = {"groupId": "g", "groupMaxSize": 1} if obstacle == "group" else {}
     owners = [start_with_deferred_add(wire, "first", **group)]
@@ -76,8 +83,6 @@ def test_a_failure_saves_the_deferred_add_that_it_loses(broker, wire, obstacle):
         wire.call("RemoveJobDeduplicationKey", id=owners[0])
     if obstacle == "active owner":
         owners.append(start_with_deferred_add(wire, "second"))
-    elif obstacle == "extended ttl":
-        wire.call("PUSH", queue="q", data={}, uniqueKey="k", dedup={"extend": True, "ttl": HOUR})
     else:
         push(wire, "owner", **(group or DEFERRING))
     previews = [fail(broker, owner) for owner in owners]

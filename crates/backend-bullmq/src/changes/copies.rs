@@ -62,7 +62,7 @@ pub async fn read(servers: &Servers, jobs: &[Job]) -> Result<Vec<CopyRead>, Erro
         Some(found) => found,
         None => (read_records(&conn, &hashes).await?, read_links(&conn, &keyspace, jobs).await?),
     };
-    let is_bullmq = flavor::of(&conn, &keyspace).await? == Flavor::BullMq;
+    let is_bullmq = matches!(flavor::of(&conn, &keyspace).await, Ok(Flavor::BullMq));
     let mut copies = Vec::new();
     let mut bytes = 0;
     for (((job, hash), mut record), (has_children, score)) in jobs.iter().zip(&hashes).zip(records).zip(links) {

@@ -370,7 +370,7 @@ impl Job {
         self.rare().and_then(|rare| rare.failure.as_ref())
     }
 
-    /// Returns a copy without the fields that are never persisted: the current delivery and the tokens of earlier ones.
+    /// Returns a copy without the fields that are never persisted, such as the current delivery and the tokens of earlier ones.
     #[must_use]
     pub fn as_stored(&self) -> Job {
         let mut job = Job { delivery: None, has_state_row: false, edits: 0, ..self.clone() };

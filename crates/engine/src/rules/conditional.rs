@@ -31,7 +31,7 @@ impl Engine {
     pub fn add_after_finish(&self, job: &Job) -> Option<Add> {
         let mut add = job.rare()?.deferred_add.as_deref()?.clone();
         self.drop_taken_id(&mut add);
-        if self.owned_key(job).is_some_and(|entry| entry.expires_at().is_none()) {
+        if self.owned_key(job).is_some() {
             add.dedup_key = None;
         }
         Some(add)

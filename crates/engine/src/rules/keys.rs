@@ -62,7 +62,9 @@ impl Engine {
         let Some(entry) = self.jobs.get(job).and_then(|job| self.owned_key(job)) else { return };
         let keeps_ttl_key = entry.expires_at().is_some_and(|end| !end.is_due(now))
             && self.config.dedup_window == DedupWindow::Ttl
-            && end == OwnerEnd::Finished;
+            && end == OwnerEnd::Finished
+            // The deferred add would otherwise be a duplicate of the job that it has waited for.
+            && !self.job(job).has_deferred_add();
         if !keeps_ttl_key {
             self.free_key(entry.entry, by, now);
         }

@@ -168,10 +168,6 @@ impl Engine {
             Some(until) if until.is_due(now) => {
                 return Err(Rejection::Changed("The new expiration time is in the past".to_owned()));
             }
-            Some(_) if self.jobs.get(change.generation).is_some_and(Job::has_deferred_add) => {
-                let text = "The key has a deferred add, which a TTL could discard as a duplicate. Set the TTL after the job has finished";
-                return Err(Rejection::Changed(text.to_owned()));
-            }
             Some(_) | None => {}
         }
         self.set_key_ttl(entry, change.ttl, change.until);

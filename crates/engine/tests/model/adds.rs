@@ -355,7 +355,7 @@ impl Model {
 
     /// Finishes a job: releases its key unless a TTL keeps it held, then applies its deferred add.
     pub fn finished(&mut self, generation: Generation, state: State, remove: bool) {
-        let keeps_ttl_key = !self.until_done;
+        let keeps_ttl_key = !self.until_done && self.jobs[generation].deferred_add.is_none();
         if let Some(entry) = self.entries.iter().find(|entry| entry.owner == generation) {
             let is_open = keeps_ttl_key && entry.expires_at.is_some_and(|end| self.now < end);
             cover("end", if is_open { "window stays" } else { "key released" });

@@ -58,18 +58,15 @@ fn deferred_row(core: &CoreView<'_>, job: &Job) -> backend::Job {
 /// Returns the work that is lost when this job's deferred add is applied. The key can have another owner after a release.
 fn lost_with_deferred_add(core: &CoreView<'_>, job: &Job) -> Vec<(backend::Job, Cause)> {
     let Some(add) = core.engine.add_after_finish(job) else { return Vec::new() };
-    let decision = core.engine.dry_run(core.now, &add).decision;
-    let is_deferred_again = matches!(decision.code, DecisionCode::NextHeld | DecisionCode::NextUpdated)
-        && decision.job.as_ref() != Some(&job.id);
-    if decision.code.outcome() != key::Outcome::Created && !is_deferred_again {
+    let decision = core.engine.dry_run(core.now, &add).decision.code;
+    let is_deferred_again = matches!(decision, DecisionCode::NextHeld | DecisionCode::NextUpdated);
+    if decision.outcome() != key::Outcome::Created && !is_deferred_again {
         return vec![(deferred_row(core, job), Cause::NotAdded)];
     }
     let mut lost = Vec::new();
     for other in core.engine.deleted_by(core.now, &add) {
-        if other.generation != job.generation {
-            let row = if is_deferred_again { deferred_row(core, other) } else { describe(core, other) };
-            lost.push((row, Cause::Replaced));
-        }
+        let row = if is_deferred_again { deferred_row(core, other) } else { describe(core, other) };
+        lost.push((row, Cause::Replaced));
     }
     lost
 }

@@ -122,7 +122,10 @@ impl Mover {
         let prevents_overlap =
             |schedule: &Schedule| schedule.rule.spec.rare.as_ref().is_some_and(|rare| rare.drop_if_lost);
         let (keyed, mut safe): (Vec<_>, Vec<_>) = schedules.into_iter().partition(prevents_overlap);
-        let request = |Schedule { rule, .. }: &Schedule| json!({ "cmd": "GetDeduplicationJobId", "queue": rule.spec.queue, "deduplicationId": rule.dedup_key.as_deref() });
+        let request = |Schedule { rule, .. }: &Schedule| {
+            let key = rule.dedup_key.as_deref();
+            json!({ "cmd": "GetDeduplicationJobId", "queue": rule.spec.queue, "deduplicationId": key })
+        };
         let responses = self.server.require(keyed.iter().map(request).collect()).await?;
         for (schedule, response) in keyed.into_iter().zip(responses) {
             let Some(owner) = response["data"]["jobId"].as_str() else {
