@@ -165,6 +165,23 @@ def test_a_release_keeps_a_newer_deferred_add_with_the_same_id_and_size(t, permi
     assert (code, t.server.redis("EXISTS", "bull:q:dn:k")) == (3, 1)
 
 
+@on("bullmq")
+def test_a_release_without_scripts_does_not_read_a_payload_that_has_grown(t):
+    size = 9 * 2**20
+    t.server.add_in_state("q", "active", **DEFERRING)
+    t.server.add("q", {"v": "old"}, **DEFERRING)
+    responses = []
+    t.proxy.on_response = lambda chunk: responses.append(len(chunk))
+    t.server.redis("ACL", "SETUSER", "default", "-eval")
+    try:
+        code, _, _ = confirm_with_race(t, ["release", "k", "--drop-deferred"],
+                                       lambda: t.server.redis("HSET", "bull:q:dn:k", "data", "1" * size), lambda chunk: b"WATCH" in chunk)
+    finally:
+        t.server.redis("ACL", "SETUSER", "default", "+@all")
+    assert (code, t.server.redis("HSTRLEN", "bull:q:dn:k", "data")) == (3, size)
+    assert 0 < sum(responses) < size
+
+
 def kill_removal(t, job, is_applied):
     def kill(chunk):
         if t.server.state("q", job) is None if is_applied else has_copy(chunk):

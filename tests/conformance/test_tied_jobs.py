@@ -24,3 +24,31 @@ def test_a_removal(t):
 def test_an_ignored_repeat_option_is_no_tie(t):
     output = run(*in_queue(t, "remove", t.server.add("q", repeat={"every": 1_000_000}), "--yes")).stderr
     assert (NOTE in output, len(undo(output))) == (False, 1)
+
+
+@on("bullmq", "bull")
+def test_an_ignored_group_option_is_no_tie(t):
+    job = t.server.add("q", group={"id": "g"})
+    output = run(*in_queue(t, "remove", job, "--yes")).stderr
+    assert (NOTE in output, len(undo(output))) == (False, 1)
+    contains(t.server.stored_add("q", t.server.take("q"))["opts"], '"group":{"id":"g"}')
+
+
+@on("bullmq")
+def test_a_job_of_a_pro_group_is_tied(t):
+    job = t.server.add_in_state("q", "failed", group={"id": "g"})
+    t.server.redis("HSET", f"bull:q:{job}", "gid", "g")
+    contains(run(*in_queue(t, "remove", job, "--yes")).stderr, f"1 job {NOTE}")
+    run(*in_queue(t, "replay", "--removed", job, "--yes"), code=3)
+
+
+@on("bullmq")
+def test_a_detached_child_comes_back_without_its_parent(t):
+    parent, child = t.server.add_flow("q")
+    t.server.program.ask("detach", t.server.package, "bull", "q", id=child)
+    output = run(*in_queue(t, "remove", child, "--yes")).stderr
+    assert (NOTE in output, len(undo(output))) == (False, 1)
+    for job in (parent, child):
+        assert t.server.take("q") == job
+        t.server.complete("q", job)
+    assert t.server.redis("EXISTS", f"bull:q:{parent}:processed") == 0

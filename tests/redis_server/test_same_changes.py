@@ -146,3 +146,11 @@ def test_the_debounce_option_of_bunqueue_is_explained(server):
         wire.call("PUSH", queue="mail", data={}, debounceId="user:42", debounceTtl=5_000)
     notes = {fact["label"]: fact["text"] for fact in server.rpc({"type": "adds", "limit": 1})["rows"][0]["facts"]}
     contains(notes["option had no effect"], "Use `deduplication`")
+
+
+def test_a_replay_recreates_a_bullmq_queue_although_its_options_look_like_those_of_bull(server):
+    with Local(server, "bullmq6") as local, local.program:
+        local.do("send", options={"delay": 0, "attempts": 1, "timestamp": 1_700_000_000_000})
+        assert local.purge("obliterate")["ok"]
+        assert server.replay(1)["ok"]
+        same(local("EXISTS", "bull:mail:events"), 1)

@@ -5,11 +5,11 @@ use crate::changes::versions::{self, content_version};
 use crate::jobs::job_list::row;
 use crate::jobs::links::CHILD_KEYS;
 use crate::layout::fields::{self, Record, Selection};
-use crate::layout::flavor;
 use crate::layout::state::delayed_until;
+use crate::layout::{flavor, ties};
 use crate::schedules::schedule_state::hashed_names;
 use crate::transport::connection::Connection;
-use crate::transport::keyspace::{Flavor, Keyspace, is_scheduled};
+use crate::transport::keyspace::{Flavor, Keyspace};
 use crate::transport::ranges::run_script;
 use crate::transport::servers::Servers;
 use crate::transport::value::{list, number, text};
@@ -74,10 +74,9 @@ pub async fn read(servers: &Servers, jobs: &[Job]) -> Result<Vec<CopyRead>, Erro
         } else if let Err(error) = load_large(&conn, hash, &mut record).await {
             copies.push(Err(error));
         } else {
-            let mut copy = JobCopy { is_bullmq, ..parse(&keyspace, job, score.as_deref(), record) };
-            if has_children || job.state == JobState::WaitingChildren {
-                copy.tie = Some(Tie::Flow);
-            }
+            let has_field = ties::FIELDS.map(|field| record.get(field).is_some());
+            let tie = ties::links(&job.id, job.state, has_field, has_children).tie();
+            let copy = JobCopy { is_bullmq, tie, ..parse(&keyspace, job, score.as_deref(), record) };
             bytes += copy.bytes();
             copies.push(Ok(Some(copy)));
         }
@@ -160,21 +159,9 @@ async fn load_large(conn: &Connection, hash: &str, record: &mut Record) -> Resul
     Ok(())
 }
 
-fn tie_of(id: &str, record: &Record, options: &Json) -> Option<Tie> {
-    if record.get("parentKey").is_some() || !options["parent"].is_null() {
-        return Some(Tie::Flow);
-    }
-    // The `repeat` option shows nothing, because BullMQ 6 stores it with an ordinary job.
-    if record.get("rjk").is_some() || is_scheduled(id) {
-        return Some(Tie::Schedule);
-    }
-    (record.get("gid").is_some() || !options["group"].is_null()).then_some(Tie::Group)
-}
-
 fn parse(keyspace: &Keyspace, listed: &Job, score: Option<&str>, mut record: Record) -> JobCopy {
     let options = repair_json(record.text("opts").unwrap_or("{}"));
     let parsed: Json = options.parse().unwrap_or_default();
-    let tie = tie_of(&listed.id, &record, &parsed);
     let name = record.text("name").unwrap_or_default().to_owned();
     let delayed_score = score.filter(|_| listed.state == JobState::Delayed);
     let runs_at = delayed_score.and_then(delayed_until);
@@ -189,7 +176,6 @@ fn parse(keyspace: &Keyspace, listed: &Job, score: Option<&str>, mut record: Rec
     };
     JobCopy {
         options,
-        tie,
         // Both libraries ignore `lifo` for a job with a priority.
         is_lifo: loose_flag(&parsed["lifo"]) && job.priority.unwrap_or(0) == 0,
         queued_at,

@@ -5,6 +5,7 @@ use crate::changes::control;
 use crate::changes::script::{self, source};
 use crate::layout::flavor::{self, marked_base};
 use crate::layout::scan::Scanner;
+use crate::layout::ties;
 use crate::schedules::schedule_state::hashed_names;
 use crate::transport::keyspace::{Flavor, Keyspace, escape_glob};
 use crate::transport::servers::Servers;
@@ -61,11 +62,13 @@ pub async fn targets(
 }
 
 fn parse(row: &Value, state: JobState) -> Option<ListedJob> {
-    let [id, version, key, deferred, needed, tied] = list(row) else { return None };
-    let [holds_key, has_deferred_add, is_needed, is_tied] =
-        [key, deferred, needed, tied].map(|flag| number(flag) == Some(1));
+    let [id, version, key, deferred, needed, parent, schedule, group, children] = list(row) else { return None };
+    let is_set = |flag: &Value| number(flag) == Some(1);
+    let [holds_key, has_deferred_add, is_needed] = [key, deferred, needed].map(is_set);
+    let id = text(id)?;
+    let is_tied = ties::links(&id, state, [parent, schedule, group].map(is_set), is_set(children)).tie().is_some();
     Some(ListedJob {
-        id: text(id)?,
+        id,
         state,
         version: text(version)?,
         holds_key,

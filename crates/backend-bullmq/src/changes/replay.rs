@@ -8,7 +8,7 @@ use crate::transport::servers::Servers;
 use onceover_backend::scripted::{loose_flag, loose_number, parse_dedup, requested_id};
 use onceover_backend::{
     Add, AddRequest, BatchMember, Caveat, Content, Error, ErrorKind, Job, LogSelection, NewJob, OriginalAdd, QueueName,
-    Refusal, RetryDelay,
+    Refusal, RetryDelay, System,
 };
 use serde_json::Value as Json;
 
@@ -93,6 +93,7 @@ fn of_logged(add: &Add) -> Option<OriginalAdd> {
     let data = add.data.as_ref().and_then(Content::text);
     let mut found = original(&add.queue, add.name.as_deref()?, add.key.as_deref(), &options, data);
     found.request.seq = add.seq();
+    found.request.is_bullmq = add.trace.library.is_some_and(|library| library.system == System::BullMq);
     found.request.status.clone_from(&add.trace.status);
     found.refusal = found
         .refusal

@@ -4,7 +4,7 @@ use crate::jobs::bull_links;
 use crate::jobs::parents::{self, Parent, is_unfinished};
 use crate::keys::libraries::Version;
 use crate::layout::fields::{self, Selection};
-use crate::layout::{flavor, job_key};
+use crate::layout::{flavor, job_key, ties};
 use crate::transport::budget::BATCH_SIZE;
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::{Flavor, Keyspace};
@@ -57,15 +57,7 @@ async fn read_batch(
 ) -> Result<Vec<JobLinks>, Error> {
     let mut commands = Pipeline::new();
     for job in jobs {
-        // `rjk` names the job's schedule, and `gid` its group.
-        commands.cmd("HMGET").arg(keyspace.key(&job.id)).arg(&[
-            "parentKey",
-            "rjk",
-            "gid",
-            "parent",
-            "stc",
-            "stalledCounter",
-        ]);
+        commands.cmd("HMGET").arg(keyspace.key(&job.id)).arg(&ties::FIELDS).arg(&["parent", "stc", "stalledCounter"]);
         commands.cmd("EXISTS").arg(keyspace.lock_key(&job.id));
         commands.cmd("EXISTS").arg(&CHILD_KEYS.map(|suffix| keyspace.key(&format!("{}:{suffix}", job.id))));
     }
@@ -83,20 +75,12 @@ async fn read_batch(
             follow_ups.cmd("ZSCORE").arg(keyspace.key("repeat")).arg(schedule);
         }
 
+        let has_field = [0, 1, 2].map(|index| field(index).is_some());
+        // The reads that follow supply the remaining links.
         let found = JobLinks {
             is_locked: number(&responses[1]) == Some(1),
-            is_in_flow: parent.is_some() || has_children,
-            has_dependents: None,
-            owns_children: has_children,
-            is_scheduled: schedule.is_some() || job.id.starts_with("repeat:"),
-            is_in_group: field(2).is_some(),
             consequences: Vec::from_iter(stall_consequence(job, field(4).or_else(|| field(5)))),
-            // The reads that follow supply these.
-            is_awaited: false,
-            is_next_run: false,
-            delay_ms: 0,
-            failed_children: Vec::new(),
-            unsupported: Vec::new(),
+            ..ties::links(&job.id, job.state, has_field, has_children)
         };
         links.push((found, parent, schedule));
     }

@@ -14,5 +14,6 @@ pub mod recent_events;
 pub mod scan;
 pub mod snapshot;
 pub mod state;
+pub mod ties;
 pub mod unreadable;
 pub mod waiting;

@@ -31,11 +31,11 @@ end
 
 local function read_job(id)
   local hash = base .. id
-  local fields = redis.pcall('HMGET', hash, 'deid', 'parentKey', 'rjk', 'timestamp', 'processedOn', 'finishedOn', 'priority', 'delay')
+  local fields = redis.pcall('HMGET', hash, 'deid', 'parentKey', 'rjk', 'timestamp', 'processedOn', 'finishedOn', 'priority', 'delay', 'gid')
   local job = {id = id, key = fields[1] and redis.pcall('GET', base .. 'de:' .. fields[1]) == id and fields[1]}
   local facts = job.key and redis.call('HGETALL', base .. 'dn:' .. job.key) or {}
   job.has_deferred_add = #facts > 0
-  job.has_parent_or_schedule = fields[2] or fields[3] or string.match(id, '^repeat:')
+  job.parent, job.schedule, job.group = fields[2], fields[3], fields[9]
   for index = 4, 8 do table.insert(facts, fields[index] or '') end
   local deferred_version = job.has_deferred_add and content_version(base .. 'dn:' .. job.key) or ''
   job.version = content_version(hash) .. deferred_version .. redis.sha1hex(table.concat(facts, ' '))
@@ -47,10 +47,8 @@ local function read_job(id)
   return job
 end
 
-local function is_tied(job)
-  local hash = base .. job.id
-  return job.has_parent_or_schedule
-    or redis.call('EXISTS', hash .. ':dependencies', hash .. ':processed', hash .. ':failed', hash .. ':unsuccessful') > 0
+local function has_children(hash)
+  return redis.call('EXISTS', hash .. ':dependencies', hash .. ':processed', hash .. ':failed', hash .. ':unsuccessful') > 0
 end
 
 local function delete_job(job)
@@ -75,13 +73,13 @@ local function unlist(id, state)
   return redis.call('ZREM', base .. state, id) == 1
 end
 
--- Arguments: a collection, and the first and last index. Returns the fields of a `ListedJob` for each job.
+-- Arguments: a collection, and the first and last index. Returns the facts of a `ListedJob` for each job.
 function steps.list()
   local rows = {}
   for index, id in ipairs(members(ARGV[3], ARGV[4], ARGV[5])) do
     local job = read_job(id)
     rows[index] = {id, job.version, job.key and 1 or 0, job.has_deferred_add and 1 or 0, job.is_needed and 1 or 0,
-      is_tied(job) and 1 or 0}
+      job.parent and 1 or 0, job.schedule and 1 or 0, job.group and 1 or 0, has_children(base .. id) and 1 or 0}
   end
   return rows
 end
