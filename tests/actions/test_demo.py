@@ -57,3 +57,12 @@ def test_removal_after_a_crash_keeps_the_users_jobs(broker):
     same([add["jobId"] for add in rows(broker, "adds")], own[::-1])
     same([queue["name"] for queue in broker.rpc({"type": "queues"})["rows"]], ["sample-docs", "sample-search"])
     same((demo(broker), [key["key"] for key in rows(broker, "keys")]), (None, ["search-42"]))
+
+
+def test_removal_keeps_an_add_that_is_deferred_behind_a_sample_job(broker):
+    with broker.connect() as wire:
+        wire.call("PUSH", queue="sample-docs", data={}, uniqueKey="doc-7", tags=["onceover-sample"])
+        wire.call("PULL", queue="sample-docs", owner="worker", lockTtl=3_600_000)
+        wire.call("PUSH", queue="sample-docs", data={"own": True}, uniqueKey="doc-7", dedup={"keepLastIfActive": True})
+        contains(broker.rpc({"type": "removeDemo"})["message"], "Kept the queue `sample-docs`")
+        same((demo(broker), [job["data"] for job in wire.call("GetJobs", queue="sample-docs")["jobs"]]), (None, [{"own": True}]))

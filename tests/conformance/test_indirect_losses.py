@@ -13,6 +13,7 @@ from kit.mcp import Mcp
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
 TTL = 300
+MAY_EXPIRE = "a retry does not restart it"
 
 
 @pytest.fixture
@@ -86,9 +87,36 @@ def test_a_failure_saves_the_deferred_add_that_it_loses(broker, wire, obstacle):
     else:
         push(wire, "owner", **(group or DEFERRING))
     previews = [fail(broker, owner) for owner in owners]
-    [lost] = set(["first", "second"][:len(owners)]) - payloads(wire)
+    assert set(["first", "second"][:len(owners)]) - payloads(wire) == {"first"}
     contains(previews[0]["note"], "The deferred add of job")
-    assert saved(broker) == [lost]
+    assert saved(broker) == ["first"]
+
+
+@pytest.mark.parametrize("newer", ["deferred add", "waiting job"])
+def test_a_deferred_add_keeps_the_newer_work_of_another_owner(broker, wire, newer):
+    def start(value):
+        push(wire, value, **options)
+        pulled = wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)
+        return {"id": pulled["job"]["id"], "token": pulled["token"]}
+
+    options = {"uniqueKey": "k", "dedup": {"keepLastIfActive": True, "replace": True}}
+    claims = [start("first owner")]
+    push(wire, "older", **options)
+    wire.call("RemoveJobDeduplicationKey", id=claims[0]["id"])
+    if newer == "deferred add":
+        claims.append(start("second owner"))
+    push(wire, "newer", **options)
+    for claim in claims:
+        wire.call("ACK", **claim)
+    assert [job["data"]["v"] for job in wire.call("GetJobs", queue="q", state="waiting")["jobs"]] == ["newer"]
+    statuses = {(add["data"]["v"], add["status"]) for add in rows("adds", "--port", broker.port) if "owner" not in add["data"]["v"]}
+    assert statuses == {("older", "superseded"), ("newer", "pending")}
+    [dropped] = [add for add in broker.rpc({"type": "adds", "limit": 10})["rows"] if add["decision"] == "existing.key"]
+    drawer = str(broker.rpc({"type": "add", "seq": dropped["seq"]}))
+    assert "behind an earlier owner" in drawer and "`replace: true`" not in drawer
+    assert "later became job" not in str(broker.rpc({"type": "add", "seq": 2}))
+    if newer == "deferred add":
+        contains(str(broker.rpc({"type": "add", "seq": 4})), "later became job")
 
 
 def test_a_failure_saves_what_the_deferred_add_of_a_parent_replaces(broker, wire):
@@ -123,9 +151,26 @@ def test_a_job_is_not_retried_after_its_ttl(t):
     fresh = push(t.server.wire, "fresh", ttl=HOUR, maxAttempts=1)
     t.server.fail("q", t.server.take("q"))
     contains(run(*in_queue(t, "retry", expired, "--yes"), code=3).stderr, "`ttl` has expired")
-    run(*in_queue(t, "retry", "--all", "--yes"), code=3)
+    contains(run(*in_queue(t, "retry", "--all", "--yes"), code=3).stderr, MAY_EXPIRE)
     assert (t.server.take("q"), t.server.state("q", expired)) == (fresh, "failed")
     assert [row["decision"] for row in rows(*in_queue(t, "replay", expired, "--yes"))] == ["created"]
+
+
+@pytest.mark.parametrize("ttl", [None, HOUR])
+def test_a_local_retry_warns_only_of_a_ttl(broker, wire, ttl):
+    job = push(wire, "failed", ttl=ttl)
+    wire.call("Discard", id=job)
+    preview = broker.rpc({"type": "jobsPreview", "action": "retry", "jobs": {"by": "ids", "ids": [job]}})
+    assert (preview["possible"], MAY_EXPIRE in str(preview)) == (1, bool(ttl))
+
+
+@on("bunqueue")
+def test_a_job_is_not_promoted_after_its_ttl(t):
+    wire = t.server.wire
+    expired = push(wire, "expired", ttl=HOUR, delay=4 * HOUR, timestamp=wire.call("Ping")["data"]["time"] - 2 * HOUR)
+    fresh = push(wire, "fresh", ttl=HOUR, delay=HOUR)
+    contains(run(*in_queue(t, "promote", "--all", "--yes"), code=3).stderr, "`ttl` has expired")
+    assert (t.server.state("q", expired), t.server.take("q")) == ("delayed", fresh)
 
 
 @pytest.mark.parametrize(("ttl", "runs"), [(HOUR, False), (3 * HOUR, True)])

@@ -51,7 +51,8 @@ impl Client {
         let needs_search = jobs.iter().any(|job| (is_removal && can_be_awaited(job)) || can_withdraw(job));
         let search = if needs_search { self.awaited_jobs().await? } else { Arc::default() };
         let awaited = &search.awaited;
-        let may_expire = is_retry && jobs.iter().any(|job| job.links.expires_at.is_some());
+        let is_promotion = actions.contains(&JobAction::Change(JobChange::Promote));
+        let may_expire = (is_retry || is_promotion) && jobs.iter().any(|job| job.links.expires_at.is_some());
         let now = if may_expire { self.now().await? } else { i64::MIN };
         let mut links = Vec::with_capacity(jobs.len());
         for job in jobs {
@@ -65,9 +66,12 @@ impl Client {
                     found.unsupported.push((JobAction::Edit, FAILED_NOT_EDITABLE.to_owned()));
                 }
                 found.consequences.extend((job.links.stalls > 0).then_some(Consequence::MayHaveSucceeded));
+                found.consequences.extend(job.links.expires_at.map(|_| Consequence::MayExpire));
             }
             if job.links.expires_at.is_some_and(|at| at <= now) {
-                found.unsupported.push((JobAction::Change(JobChange::Retry), Refusal::Expired.to_string()));
+                for change in [JobChange::Retry, JobChange::Promote] {
+                    found.unsupported.push((JobAction::Change(change), Refusal::Expired.to_string()));
+                }
             }
             if can_withdraw(job) && awaited.contains_key(&job.id) {
                 found.consequences.push(Consequence::WithdrawsResult);

@@ -74,6 +74,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
     if state == JobState::Failed {
         finished_at = finished_at.or_else(|| record.timeline?.last()?.timestamp);
     }
+    let links = crate::replay::links(job);
     Some(Job {
         queue: queue(record.queue),
         id: record.id.to_owned(),
@@ -101,11 +102,11 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
             depends_on: job["dependsOn"].as_array().into_iter().flatten().filter_map(string).collect(),
             repeats: job["repeat"].is_object(),
             has_deferred_add: record.has_deferred_add == Some(true),
-            is_tied: crate::replay::links(job).tie().is_some(),
+            is_tied: links.tie().is_some(),
             expires_at: job["createdAt"].as_f64().zip(job["ttl"].as_f64()).map(|(at, ttl)| (at + ttl) as i64),
             stalls: record.stall_count.unwrap_or(0),
             add_number: None,
-            origin: Some(crate::replay::origin(job)),
+            origin: Some(crate::replay::origin(job, &links)),
             options: None,
         },
     })

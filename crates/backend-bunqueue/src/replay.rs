@@ -93,8 +93,7 @@ pub(crate) fn links(record: &Value) -> JobLinks {
     }
 }
 
-pub(crate) fn origin(record: &Value) -> onceover_backend::JobOrigin {
-    let links = links(record);
+pub(crate) fn origin(record: &Value, links: &JobLinks) -> onceover_backend::JobOrigin {
     let is_independent = !links.is_in_flow && !links.is_scheduled && record["groupId"].is_null();
     onceover_backend::JobOrigin { is_independent, delay_ms: links.delay_ms }
 }

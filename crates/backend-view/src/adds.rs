@@ -296,7 +296,7 @@ async fn next_add(connection: &Connection, seq: u64, add: &Add) -> Result<Option
     let (Some(key), true) = (&add.key, is_deferred(add)) else { return Ok(None) };
     let adds = connection.adds_of(&(add.queue.clone(), key.clone(), KeyKind::Key), LATER_ADDS_MAX).await?;
     let later = adds.into_iter().rev().skip_while(|(other, _)| *other != seq).skip(1);
-    Ok(later.map(|(_, add)| add).find(follows_deferral))
+    Ok(later.map(|(_, add)| add).find(|later| follows_deferral(add, later)))
 }
 
 /// Lists the options that have a value, with the names that BullMQ's documentation uses. BullMQ adds `attempts: 0` itself.

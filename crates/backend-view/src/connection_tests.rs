@@ -27,7 +27,7 @@ fn view(connection: &Connection) -> ConnectionView {
 
 fn reference(row: &KeyRow) -> KeyRef {
     let KeyRow { queue, key, owner_id, generation, .. } = row.clone();
-    KeyRef { queue, key, owner_id, generation, owner_state: None, seen_ttl: None }
+    KeyRef { queue, key, owner_id, generation, owner_state: None, seen_ttl: None, was_saving: None }
 }
 
 async fn allow_changes(connection: &Connection) {

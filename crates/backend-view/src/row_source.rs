@@ -59,6 +59,7 @@ impl RowSource for Connection {
             generation: generation(key),
             owner_state: None,
             seen_ttl: None,
+            was_saving: None,
         }
     }
 

@@ -94,6 +94,12 @@ impl Add {
         self.is_payload_discarded && self.trace.incidental_fields.is_empty()
     }
 
+    /// Returns whether this is a deferred add that an Onceover broker has sent again.
+    pub fn ends_deferral(&self) -> bool {
+        let keeps_last = self.trace.options.as_ref().is_some_and(|options| options.dedup.keep_last);
+        keeps_last && self.client.as_deref() == Some("broker")
+    }
+
     /// Returns whether this is a late duplicate: it was dropped after its job had started, and no job with its key or ID has
     /// started since. Returns `None` if the server cannot tell.
     pub fn is_late(&self) -> Option<bool> {

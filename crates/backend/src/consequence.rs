@@ -75,6 +75,11 @@ pub enum Consequence {
         to_string = "The job stalled before it failed, so its handler may have succeeded. A retry may repeat that work."
     )]
     MayHaveSucceeded,
+    /// A retry puts a bunqueue job back under its `ttl`, which does not apply to a finished job.
+    #[strum(
+        to_string = "The job's `ttl` counts from its add, and a retry does not restart it. Unless a worker starts the job in time, the server deletes it without a copy. A replay keeps the failed job."
+    )]
+    MayExpire,
     /// A requeue cannot stop a worker that is still alive.
     #[strum(
         to_string = "Cannot tell whether the job's worker has gone. If it is still running, the job runs twice, and that worker's result is rejected."
@@ -95,7 +100,13 @@ impl Consequence {
     /// Returns whether the change harms other jobs, so that a selection by state or filter skips it.
     fn affects_other_work(&self) -> bool {
         // Unchecked dependents concern every job on a server, so skipping those jobs would block all cleanups.
-        !matches!(self, Consequence::EndsReplacing | Consequence::MayHaveSucceeded | Consequence::UncheckedDependents)
+        !matches!(
+            self,
+            Consequence::EndsReplacing
+                | Consequence::MayHaveSucceeded
+                | Consequence::MayExpire
+                | Consequence::UncheckedDependents
+        )
     }
 
     /// Explains why a job that gained this consequence after the preview was skipped.
@@ -123,6 +134,7 @@ impl JobAction {
             | Consequence::MayFailParent
             | Consequence::UncheckedSiblings
             | Consequence::MayHaveSucceeded
+            | Consequence::MayExpire
             | Consequence::WithdrawsResult => is_retry,
             Consequence::EndsReplacing | Consequence::RunsBeforeChildren => {
                 self == JobAction::Change(JobChange::Promote)

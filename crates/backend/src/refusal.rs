@@ -90,7 +90,7 @@ pub enum Refusal {
     Completed,
     /// A bunqueue job's `ttl` counts from its add, and applies only while the job is queued.
     #[error(
-        "The job's `ttl` has expired, so the server would delete it instead of running it. To run it again, add a new job with its payload. For most jobs, a replay does that."
+        "The job's `ttl` has expired, so the server would delete it instead of running it. To run it, add a new job with its payload. For most jobs, a replay does that."
     )]
     Expired,
     /// The job is listed, but its record does not exist.

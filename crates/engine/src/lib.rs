@@ -13,6 +13,7 @@ pub mod time;
 
 pub use crate::rules::clock_step::{ClockStep, TooManyRuns};
 pub use crate::rules::dedup::DedupDecision;
+pub use crate::rules::deferred::DeferredLoss;
 pub use crate::rules::restore::EngineLoader;
 pub use crate::state::{Engine, EngineConfig};
 

@@ -13,4 +13,8 @@ ownerState?: JobState,
 /**
  * The `seenTtl` of the preview.
  */
-seenTtl?: SeenTtl, };
+seenTtl?: SeenTtl, 
+/**
+ * The `wasSaving` of the preview.
+ */
+wasSaving?: boolean, };

@@ -9,7 +9,11 @@ export type ReleasePreview = { queue: string, key: string, ownerId: string, owne
 /**
  * Set on a connection, if the owner no longer exists.
  */
-seenTtl?: SeenTtl, generation: number, 
+seenTtl?: SeenTtl, 
+/**
+ * Whether copies were turned on. Absent unless the release discards a deferred add.
+ */
+wasSaving?: boolean, generation: number, 
 /**
  * What happens to the owner and to the next add.
  */

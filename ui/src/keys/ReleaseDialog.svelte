@@ -79,9 +79,9 @@
 
   async function release(send: Perform): Promise<void> {
     if (!seen) return;
-    const { queue, key, ownerId, generation, ownerState, seenTtl } = seen;
+    const { queue, key, ownerId, generation, ownerState, seenTtl, wasSaving } = seen;
     const result = await send(
-      { type: 'releaseKey', queue, key, ownerId, generation, ownerState, seenTtl },
+      { type: 'releaseKey', queue, key, ownerId, generation, ownerState, seenTtl, wasSaving },
       !!replay || 'changed',
     );
     if (result?.ok && alsoReturn) await send({ type: 'returnJob', id: ownerId });

@@ -150,6 +150,13 @@ it('a removal that skips jobs offers to bring back the others', async () => {
   await waitFor(() => expect(host.sent('bringBackPreview')).toEqual([{ type: 'bringBackPreview', id: 'c1' }]));
 });
 
+it('a result with both an add and saved jobs offers to bring those back', async () => {
+  host.handlers.bulkJobs = () => done('Replaced 1 job.', { seq: 7, savedChange: 'c1' });
+  const user = await confirmRemoval();
+  await user.click(await screen.findByTestId('toast.offer'));
+  await waitFor(() => expect(host.sent('bringBackPreview')).toEqual([{ type: 'bringBackPreview', id: 'c1' }]));
+});
+
 it.each(['dialog', 'toast'])('a slow removal can be stopped from its %s', async (where) => {
   let finish = () => {};
   host.handlers.bulkJobs = () => new Promise((resolve) => (finish = () => resolve(done('Removed 7 jobs.')))) as never;

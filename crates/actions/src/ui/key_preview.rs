@@ -4,7 +4,8 @@ use crate::keys::{DeferredAdd, can_restore, check_release, plan_release};
 use crate::saved::text::forecast;
 use crate::ui::details::{self, DetailSource};
 use crate::ui::{FoundKey, FoundKeys, RowSource, Snapshot};
-use onceover_backend::{Intent, JobState, Key, KeyKind, Verdict};
+use onceover_backend::saved::is_saving;
+use onceover_backend::{Backend, Guarded, Intent, JobState, Key, KeyKind, Verdict};
 use onceover_views::api::request::{KeyRef, KeySelection, KeysQuery, SeenTtl};
 use onceover_views::api::view::{self, ApiError, KeyGroup, KeysPreview, ReleasePreview};
 use onceover_views::changes::keys::{check_limit, describe_owners};
@@ -13,21 +14,33 @@ use onceover_views::text::plan::joined;
 use onceover_views::text::words::{backend_state_view, count, plural, state_name};
 use std::collections::BTreeMap;
 
-/// Adds the server's refusal, if any, to the preview in a key's drawer.
+/// Completes the preview in a key's drawer with the server's refusal, or with what will be saved.
 pub async fn preview_one(source: &dyn DetailSource, queue: String, key: String) -> Result<ReleasePreview, ApiError> {
-    let preview = details::key::open(source, queue.clone(), key.clone(), false).await?.release;
-    if preview.allowed
-        && let Some(queue) = source.find_queue(&queue).await?
-        && let Err(error) = source.backend().check_intent(&queue.name, Intent::Release(&key)).await
-    {
+    let mut preview = details::key::open(source, queue.clone(), key.clone(), false).await?.release;
+    if !preview.allowed {
+        return Ok(preview);
+    }
+    let Some(queue) = source.find_queue(&queue).await? else { return Ok(preview) };
+    let backend = source.backend();
+    if let Err(error) = backend.check_intent(&queue.name, Intent::Release(&key)).await {
         return Ok(ReleasePreview { allowed: false, reason: Some(error.message), ..preview });
+    }
+    if preview.was_saving.is_some()
+        && let Some(key) = backend.key(&queue.name.to_string(), &key).await?
+        && let Some(note) = copies_note(backend, &[key]).await
+    {
+        preview.text += &format!(" {note}");
     }
     Ok(preview)
 }
 
 pub async fn preview(source: &dyn RowSource, selection: KeySelection) -> Result<KeysPreview, ApiError> {
-    let seen =
-        |key: &Key, named: KeyRef| KeyRef { owner_state: Some(owner_state(key)), seen_ttl: seen_ttl(key), ..named };
+    let seen = |key: &Key, named: KeyRef| KeyRef {
+        owner_state: Some(owner_state(key)),
+        seen_ttl: seen_ttl(key),
+        was_saving: was_saving(key),
+        ..named
+    };
     let (mut found, mut refs, mut protected) = (FoundKeys::default(), Vec::new(), 0);
     match selection {
         KeySelection::Refs { keys } => {
@@ -60,9 +73,7 @@ pub async fn preview(source: &dyn RowSource, selection: KeySelection) -> Result<
         )),
     };
 
-    let deferring: Vec<Key> = keys.iter().filter(|key| loses_deferred_add(key)).cloned().collect();
-    let copies = forecast(source.backend(), &plan_release(source.backend(), &deferring, DeferredAdd::Discard)).await;
-    let deferred_note = joined(deferred_note.into_iter().chain(copies.map(|note| note.text)));
+    let deferred_note = joined(deferred_note.into_iter().chain(copies_note(source.backend(), &keys).await));
     let more = has_more
         .then(|| format!("Too many keys match. This action applies to the first {}.", count(BULK_KEYS_MAX as u64)));
     let with_ids = keys.iter().filter(|key| key.has_blocking_job_id()).count() as u64;
@@ -95,6 +106,17 @@ pub(super) fn owner_state(key: &Key) -> view::JobState {
 /// Returns the TTL that a release must be checked against, if the key's owner no longer exists.
 pub fn seen_ttl(key: &Key) -> Option<SeenTtl> {
     key.is_owner_gone().then_some(SeenTtl { ttl_ms: key.ttl_ms, read_at: key.read_at })
+}
+
+/// Returns whether copies are turned on, if the key's release would need one.
+pub fn was_saving(key: &Key) -> Option<bool> {
+    loses_deferred_add(key).then(is_saving)
+}
+
+/// Says whether the deferred adds that a release discards will be saved.
+async fn copies_note(backend: &Guarded, keys: &[Key]) -> Option<String> {
+    let deferring: Vec<Key> = keys.iter().filter(|key| loses_deferred_add(key)).cloned().collect();
+    forecast(backend, &plan_release(backend, &deferring, DeferredAdd::Discard)).await.map(|note| note.text)
 }
 
 fn loses_deferred_add(key: &Key) -> bool {

@@ -14,6 +14,7 @@ use onceover_views::changes::keys::{
     JOB_ID_NOT_RELEASABLE, ReleaseSummary, check_limit, requested_expiry, restore_message, skipped_row, ttl_message,
 };
 use onceover_views::query::limits::SKIPPED_ROWS_MAX;
+use onceover_views::query::plan_store::check_still_saving;
 use onceover_views::text::words::code;
 
 /// The keys that an action did not change, each with the result that it would have had on its own.
@@ -55,6 +56,7 @@ async fn release(
     refs: Vec<KeyRef>,
     skip_active: bool,
 ) -> Result<(Report<Key>, Refusals, u64), ApiError> {
+    check_still_saving(refs.iter().any(|named| named.was_saving == Some(true)))?;
     let (mut planned, mut refusals, mut active) = (Vec::new(), Refusals::new(), 0);
     for (found, named) in source.find_keys(&refs).await?.into_iter().zip(refs) {
         match found {

@@ -8,7 +8,6 @@ use crate::model::ids::{EntryId, Generation, JobId, KeyText, Origin, QueueId};
 use crate::model::job::{Blob, Extra, Job, StoredState};
 use crate::model::job_spec::Add;
 use crate::model::key::{DecisionCode, LastAdd, ObservedKey, Outcome};
-use crate::rules::custom_id::IdDecision;
 use crate::rules::notify::notify_waiting;
 use crate::rules::plan::{Action, Plan, blank, rejected};
 use crate::state::Engine;
@@ -87,8 +86,20 @@ impl Engine {
     }
 
     fn admit(&mut self, now: Timestamp, source: Source, add: Add, effects: &mut Effects) -> Result<Added, Rejection> {
+        let plan = self.plan(now, &add);
+        self.admit_planned(now, source, add, plan, effects)
+    }
+
+    fn admit_planned(
+        &mut self,
+        now: Timestamp,
+        source: Source,
+        add: Add,
+        plan: Result<Plan, Rejection>,
+        effects: &mut Effects,
+    ) -> Result<Added, Rejection> {
         effects.durable |= add.spec.durable;
-        let plan = self.plan(now, &add).inspect_err(|reason| self.log_rejected(now, source, &add, reason, effects))?;
+        let plan = plan.inspect_err(|reason| self.log_rejected(now, source, &add, reason, effects))?;
         let Plan { action, mut decision, key_before, queue } = plan;
         let queue = queue.unwrap_or_else(|| self.queues.ensure(&add.spec.queue));
         let outcome = self.apply_plan_action(now, queue, &add, action, &mut decision, effects);
@@ -299,19 +310,13 @@ impl Engine {
         }
     }
 
-    /// Drops a deferred add's job ID if that is in use, so that the payload is not discarded.
-    pub(crate) fn drop_taken_id(&self, add: &mut Add) {
-        if !matches!(self.decide_id(add.custom_id.as_ref()), Ok(IdDecision::Free | IdDecision::Retire(_))) {
-            add.custom_id = None;
-        }
-    }
-
-    /// Applies a finished owner's deferred add as an ordinary add.
-    pub(crate) fn admit_deferred(&mut self, now: Timestamp, mut add: Add, effects: &mut Effects) {
+    /// Applies the add that was deferred until the end of the job `awaited`.
+    pub(crate) fn admit_deferred(&mut self, now: Timestamp, mut add: Add, awaited: Generation, effects: &mut Effects) {
         self.drop_taken_id(&mut add);
         let source = Source { origin: Origin::Internal, bulk: None, replay_of: None };
+        let plan = self.plan_deferred(now, &add, awaited);
         // There is no client to respond to. A rejection is recorded in the add log.
-        let _ = self.admit(now, source, add, effects);
+        let _ = self.admit_planned(now, source, add, plan, effects);
     }
 
     /// Adds the job for a schedule's run.

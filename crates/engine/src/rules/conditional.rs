@@ -27,16 +27,6 @@ impl Engine {
         jobs.filter(|job| job.state != StoredState::Completed).collect()
     }
 
-    /// Returns an add that has the effect now that the job's deferred add would have if the job finished.
-    pub fn add_after_finish(&self, job: &Job) -> Option<Add> {
-        let mut add = job.rare()?.deferred_add.as_deref()?.clone();
-        self.drop_taken_id(&mut add);
-        if self.owned_key(job).is_some() {
-            add.dedup_key = None;
-        }
-        Some(add)
-    }
-
     /// Fails if the add would delete work whose [`Job::work_version`] is not in `may_delete`.
     pub(crate) fn check_deletions(&self, now: Timestamp, add: &Add, may_delete: &[String]) -> Result<(), Rejection> {
         for job in self.deleted_by(now, add) {

@@ -49,6 +49,21 @@ fn outcome_of(job: &Job, now: Timestamp) -> (Arc<str>, JobOutcome) {
     (Arc::clone(&job.spec.queue), JobOutcome { failed: job.state == StoredState::Failed, durations })
 }
 
+/// Returns why a job that was active when its broker stopped fails. The counts include that delivery.
+pub(super) fn recovery_failure(
+    attempts: u32,
+    max_attempts: u32,
+    stalls: u32,
+    max_stalls: u32,
+) -> Option<(FailureReason, String)> {
+    if attempts >= max_attempts {
+        let text = format!("Job reached max attempts ({attempts}) during startup recovery");
+        return Some((FailureReason::MaxAttemptsExceeded, text));
+    }
+    (stalls >= max_stalls)
+        .then(|| (FailureReason::Stalled, format!("Job stalled {stalls} times (recovered at startup)")))
+}
+
 impl Engine {
     fn delivery_status(&self, id: &JobId, token: Option<&str>) -> Result<DeliveryStatus, Rejection> {
         let unknown = || Rejection::NotInProcessing(id.clone());
@@ -361,7 +376,7 @@ impl Engine {
         self.respond_to_waits(generation, effects);
         let next = self.job_mut(generation).extra.rare.as_deref_mut().and_then(|rare| rare.deferred_add.take());
         if let Some(next) = next {
-            self.admit_deferred(now, *next, effects);
+            self.admit_deferred(now, *next, generation, effects);
         }
     }
 
@@ -450,13 +465,8 @@ impl Engine {
         let job = self.job_mut(generation);
         job.attempts += 1;
         job.stall_count += 1;
-        let (attempts, stalls, max_attempts) = (job.attempts, job.stall_count, job.spec.max_attempts);
-        let (reason, text) = if attempts >= max_attempts {
-            let text = format!("Job reached max attempts ({attempts}) during startup recovery");
-            (FailureReason::MaxAttemptsExceeded, text)
-        } else if stalls >= max_stalls {
-            (FailureReason::Stalled, format!("Job stalled {stalls} times (recovered at startup)"))
-        } else {
+        let Some((reason, text)) = recovery_failure(job.attempts, job.spec.max_attempts, job.stall_count, max_stalls)
+        else {
             self.record_attempt(generation, now, FailureReason::Stalled, Some("broker restarted".to_owned()));
             self.retry_later(generation, now);
             effects.record_requeue(self.job(generation), now);

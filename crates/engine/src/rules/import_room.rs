@@ -5,6 +5,7 @@ use crate::model::ids::JobId;
 use crate::model::job::StoredState;
 use crate::model::job_spec::JobSpec;
 use crate::model::settings::QueueSettings;
+use crate::rules::finish::recovery_failure;
 use crate::state::Engine;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,13 +38,13 @@ impl Engine {
     fn fails_on_import(&self, job: &ImportedJob, waits_for: &[JobId]) -> bool {
         match job.state {
             ImportedState::Failed { .. } => true,
-            // See `recover_active`.
             ImportedState::Active => {
                 let settings = self.settings_of(&job.add.spec.queue);
                 let max_stalls =
                     settings.map_or(QueueSettings::default().stall.max_stalls, |found| found.stall.max_stalls);
-                job.attempts.saturating_add(1) >= job.add.spec.max_attempts
-                    || job.stall_count.saturating_add(1) >= max_stalls
+                let attempts = job.attempts.saturating_add(1);
+                let stalls = job.stall_count.saturating_add(1);
+                recovery_failure(attempts, job.add.spec.max_attempts, stalls, max_stalls).is_some()
             }
             ImportedState::Blocked(_) => waits_for.iter().filter_map(|id| self.jobs.by_id(id)).any(|child| {
                 child.state == StoredState::Failed

@@ -11,6 +11,7 @@ mod custom_id;
 mod dead_letter;
 pub(crate) mod dedup;
 mod deduplication_rule;
+pub(crate) mod deferred;
 mod deliver;
 mod delivered_lists;
 mod dependencies;

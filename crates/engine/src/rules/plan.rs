@@ -232,7 +232,7 @@ impl Engine {
     }
 
     /// Turns the decision for a held key into an action and the facts for its explanation.
-    fn plan_held_key(
+    pub(super) fn plan_held_key(
         &self,
         now: Timestamp,
         add: &Add,

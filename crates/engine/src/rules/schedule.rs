@@ -202,7 +202,7 @@ impl Engine {
         self.remove_job(generation, Some(FreedBy::Stalled), now);
         self.emit(effects, queue, Some(&id), now, EventKind::Removed { prev: JobState::Active });
         if let Some(stored) = stored {
-            self.admit_deferred(now, *stored, effects);
+            self.admit_deferred(now, *stored, generation, effects);
         }
         true
     }

@@ -386,7 +386,7 @@ impl Model {
             self.will_report_to_parent(generation);
         }
         if let Some(next) = next {
-            self.admit_deferred(&next);
+            self.admit_deferred(&next, generation);
         }
         if remove {
             self.jobs[generation].state = State::Gone;
@@ -441,7 +441,7 @@ impl Model {
 
     /// Applies a deferred `keepLastIfActive` add as an ordinary add. The contract does not cover dependencies that were removed after the
     /// add was accepted, so the job waits for them like any job whose dependency is removed.
-    pub fn admit_deferred(&mut self, spec: &Rc<Spec>) {
+    pub fn admit_deferred(&mut self, spec: &Rc<Spec>, awaited: Generation) {
         let is_free = |id: Id| match self.by_id(id) {
             Some(twin) => !self.jobs[twin].is_live(),
             None => !(self.completed_ids.contains(&id) && self.waits_for(id)),
@@ -451,10 +451,29 @@ impl Model {
             cover("stored add", "follows without its jobId");
         }
         let spec = Rc::new(Spec { id, ..(**spec).clone() });
+        if let Some(owner) = self.owner_with_newer_work(&spec, awaited) {
+            let code = if spec.step.extend && !spec.step.replace { Code::NoTtl } else { Code::SameKey };
+            self.decide(code, Some(owner));
+            self.responses.push((spec.step.label, owner));
+            return;
+        }
         let before = self.jobs.len();
         // There is no client to respond to.
         let _ = self.admit(&spec);
         cover("stored add", if self.jobs.len() > before { "follows" } else { "meets another owner" });
+    }
+
+    /// Returns the key's owner, if a deferred add would overwrite its deferred add, or would replace it although it is the later job.
+    fn owner_with_newer_work(&mut self, spec: &Rc<Spec>, awaited: Generation) -> Option<Id> {
+        let entry = self.valid(spec.step.queue, spec.step.key?)?;
+        let Entry { owner, owner_id, .. } = self.entries[entry];
+        if self.jobs[owner].state == State::Active {
+            return self.jobs[owner].deferred_add.is_some().then_some(owner_id);
+        }
+        let is_replaced = matches!(self.decide_key(spec, entry), KeyDecision::Replace)
+            && self.has_room(spec, Some(owner)).is_ok()
+            && !self.forms_cycle(std::slice::from_ref(spec));
+        (is_replaced && owner > awaited).then_some(owner_id)
     }
 }
 

@@ -198,7 +198,7 @@ impl Model {
         let stored = self.jobs[at].deferred_add.take();
         self.remove_job(at);
         if let Some(stored) = stored {
-            self.admit_deferred(&stored);
+            self.admit_deferred(&stored, at);
         }
         true
     }

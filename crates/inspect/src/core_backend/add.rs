@@ -7,7 +7,7 @@ use crate::query::core_access::read_core;
 use crate::query::data::full_payload;
 use crate::query::local_key;
 use onceover_actions::ui::details::add::{AddValues, OpenedAdd, Present, follows_deferral, is_deferred};
-use onceover_backend::{Decision, Key};
+use onceover_backend::{Add, Decision, Key};
 use onceover_broker::add_log::AddEntry;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::view::BlockerCache;
@@ -57,8 +57,6 @@ fn present(core: &CoreView<'_>, entry: &AddEntry) -> Present {
             .map(|key| local_key::key(core, key, &mut BlockerCache::default()))
     };
     let freed = entry.key().and_then(|key| engine.freed(&add.queue.name, key));
-    let later =
-        core.add_log.after(entry.seq).filter(|later| later.key() == entry.key() && later.queue() == entry.queue());
     Present {
         state: backend_state(job.map(|job| job.state_name(core.now))),
         initial_state: record.map(|record| backend_state(Some(record.add.spec.initial_state()))),
@@ -71,6 +69,14 @@ fn present(core: &CoreView<'_>, entry: &AddEntry) -> Present {
             Some(_) => KeyChange::Released,
             None => KeyChange::Free,
         },
-        next_add: if is_deferred(&add) { later.map(describe).find(follows_deferral) } else { None },
+        next_add: if is_deferred(&add) { next_add(core, entry) } else { None },
     }
+}
+
+fn next_add(core: &CoreView<'_>, entry: &AddEntry) -> Option<Add> {
+    let read = |entry: &AddEntry| describe(&core.add_log.with_status(entry));
+    let add = read(entry);
+    let later =
+        core.add_log.after(entry.seq).filter(|later| later.key() == entry.key() && later.queue() == entry.queue());
+    later.map(read).find(|later| follows_deferral(&add, later))
 }

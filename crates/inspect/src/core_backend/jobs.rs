@@ -87,6 +87,7 @@ pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
         is_awaited.then_some(Consequence::LeavesParentWaiting),
         (job.is_live() && job.repeats()).then_some(Consequence::EndsSeries),
         (job.state == StoredState::Failed && job.stall_count > 0).then_some(Consequence::MayHaveSucceeded),
+        (job.state == StoredState::Failed && job.expires_at().is_some()).then_some(Consequence::MayExpire),
     ];
     let failed = core.engine.failed_dependencies(job).map(|child| (child.spec.queue.to_string(), child.id.to_string()));
     let lost = core.engine.lost_dependencies(job).map(|id| (job.spec.queue.to_string(), id.to_string()));

@@ -65,7 +65,15 @@ impl RowSource for CoreRows {
     fn key_ref(&self, key: &Key) -> KeyRef {
         let (owner, Generation(generation)) = keys::owner(key);
         let (queue, key) = (key.queue.name.clone(), key.key.clone());
-        KeyRef { queue, key, owner_id: owner.to_string(), generation, owner_state: None, seen_ttl: None }
+        KeyRef {
+            queue,
+            key,
+            owner_id: owner.to_string(),
+            generation,
+            owner_state: None,
+            seen_ttl: None,
+            was_saving: None,
+        }
     }
 
     async fn find_queue(&self, id: &str) -> Result<Option<Queue>, ApiError> {

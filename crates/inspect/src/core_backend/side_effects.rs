@@ -7,12 +7,12 @@ use onceover_actions::ui::RowSource;
 use onceover_backend::saved::Saved;
 use onceover_backend::{self as backend, Outcome};
 use onceover_broker::{BrokerHandle, CoreView};
+use onceover_engine::DeferredLoss;
 use onceover_engine::api::command::Command;
 use onceover_engine::api::reply::Reply;
 use onceover_engine::api::view::{JobOrder, JobsQuery, ScanAction};
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_engine::model::job_state::JobState;
-use onceover_engine::model::key::{self, DecisionCode};
 use onceover_views::api::view::ApiError;
 use std::collections::{BTreeMap, HashSet};
 
@@ -55,22 +55,6 @@ fn deferred_row(core: &CoreView<'_>, job: &Job) -> backend::Job {
     backend::Job { state: backend::JobState::Gone, version: job.work_version(core.now), ..describe(core, job) }
 }
 
-/// Returns the work that is lost when this job's deferred add is applied. The key can have another owner after a release.
-fn lost_with_deferred_add(core: &CoreView<'_>, job: &Job) -> Vec<(backend::Job, Cause)> {
-    let Some(add) = core.engine.add_after_finish(job) else { return Vec::new() };
-    let decision = core.engine.dry_run(core.now, &add).decision.code;
-    let is_deferred_again = matches!(decision, DecisionCode::NextHeld | DecisionCode::NextUpdated);
-    if decision.outcome() != key::Outcome::Created && !is_deferred_again {
-        return vec![(deferred_row(core, job), Cause::NotAdded)];
-    }
-    let mut lost = Vec::new();
-    for other in core.engine.deleted_by(core.now, &add) {
-        let row = if is_deferred_again { deferred_row(core, other) } else { describe(core, other) };
-        lost.push((row, Cause::Replaced));
-    }
-    lost
-}
-
 /// Returns the work that is deleted if this job fails, along with the ancestors that fail with it.
 pub fn deleted_by_failure(core: &CoreView<'_>, job: &Job) -> Vec<(backend::Job, Cause)> {
     let mut deleted = Vec::new();
@@ -88,7 +72,12 @@ pub fn deleted_by_failure(core: &CoreView<'_>, job: &Job) -> Vec<(backend::Job, 
         } else {
             *new_dead_letters.entry(&*job.spec.queue).or_default() += 1;
         }
-        deleted.extend(lost_with_deferred_add(core, job));
+        for loss in core.engine.deferred_losses(core.now, job) {
+            deleted.push(match loss {
+                DeferredLoss::Add => (deferred_row(core, job), Cause::NotAdded),
+                DeferredLoss::Job(replaced) => (describe(core, replaced), Cause::Replaced),
+            });
+        }
         if !job.spec.rare.as_ref().is_some_and(|rare| rare.fail_parent_on_failure) {
             break;
         }

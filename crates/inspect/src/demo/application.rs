@@ -3,8 +3,8 @@
 use super::script::{self, ScriptedAdd};
 use super::send;
 use crate::query::core_access::{execute, read_core};
-use onceover_broker::BrokerHandle;
 use onceover_broker::add_log::sample_jobs::{SAMPLE_TAG, is_sample, sample_jobs};
+use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, JobCommand};
 use onceover_engine::api::reply::Reply;
 use onceover_engine::api::worker_command::{Ack, Claim, Fail, Pull, WorkerInfo};
@@ -107,21 +107,12 @@ impl Application {
         }
         let data = payload::parse(&scripted.payload.to_string(), None).expect("serialized JSON is valid");
         let add = compose::send::add(&new, Some(&data)).map_err(|invalid| bad_request(&invalid.message))?;
-        if add.spec.dedup.replace && self.user_holds_key(&add).await? {
-            return Ok(());
-        }
-        let reply = self.broker.execute(Command::Push { add, replay_of: None }).await;
+        let checked = add.clone();
+        let reply = self
+            .broker
+            .execute_if(Command::Push { add, replay_of: None }, move |core| !would_replace_user_work(core, &checked));
         // A rejected add is a result like any other, and the add log explains it.
-        reply.map(drop).map_err(|error| super::broker_error(&self.broker, &error))
-    }
-
-    async fn user_holds_key(&self, add: &Add) -> Result<bool, ApiError> {
-        let add = add.clone();
-        read_core(&self.broker, move |core| {
-            let key = add.dedup_key.as_deref().and_then(|key| core.engine.key(&add.spec.queue, key, core.now));
-            key.and_then(|key| core.engine.job_by_generation(key.owner)).is_some_and(|job| !is_sample(&job.spec))
-        })
-        .await
+        reply.await.map(drop).map_err(|error| super::broker_error(&self.broker, &error))
     }
 
     /// Takes the next job, unless the queue has a waiting job that is not a sample. Such a job is for the user's own worker.
@@ -170,4 +161,10 @@ impl Application {
         }
         Ok(())
     }
+}
+
+fn would_replace_user_work(core: &CoreView<'_>, add: &Add) -> bool {
+    let key = add.dedup_key.as_deref().and_then(|key| core.engine.key(&add.spec.queue, key, core.now));
+    let owner = key.and_then(|key| core.engine.job_by_generation(key.owner));
+    add.spec.dedup.replace && owner.is_some_and(|job| !is_sample(&job.spec) || job.has_deferred_add())
 }

@@ -145,21 +145,43 @@ async fn unused_name(server: &LocalServer, base: &str, removed: &BTreeSet<String
     Ok(name)
 }
 
+/// What is left of the application in one queue.
+struct Remains {
+    /// The sample jobs that can be removed.
+    jobs: Vec<PlannedJob>,
+    /// The sample jobs with a deferred add, which only the user can have sent. Failing them turns that add into a job.
+    deferring: Vec<PlannedJob>,
+    /// Whether the queue has no jobs or keys at all.
+    is_empty: bool,
+}
+
+fn remains(core: &CoreView<'_>, name: &Arc<str>) -> Remains {
+    let has_keys = core.engine.queues().iter().any(|queue| queue.name == *name && queue.keys > 0);
+    let is_empty = !has_keys && core.engine.listed_len(Some(name), None) == 0;
+    let mut remains = Remains { jobs: Vec::new(), deferring: Vec::new(), is_empty };
+    for job in sample_jobs(core.engine, name, core.now) {
+        let planned = |version| PlannedJob { generation: job.generation, version, may_affect_flow: true };
+        if job.has_deferred_add() {
+            remains.deferring.push(planned(job.version(core.now)));
+        } else {
+            remains.jobs.push(planned(job.content_version(core.now)));
+        }
+    }
+    remains
+}
+
 /// Removes a queue's sample jobs, and then the queue if nothing else is in it. Returns whether the queue is gone.
 async fn remove_queue(broker: &BrokerHandle, queue: Arc<str>) -> Result<bool, ApiError> {
     // A job that changes after it was read is skipped, and needs another round.
     loop {
         let name = Arc::clone(&queue);
-        let (jobs, is_empty) = read_core(broker, move |core| {
-            let planned = sample_jobs(core.engine, &name, core.now).into_iter().map(|job| PlannedJob {
-                generation: job.generation,
-                version: job.content_version(core.now),
-                may_affect_flow: true,
-            });
-            let has_keys = core.engine.queues().iter().any(|queue| queue.name == name && queue.keys > 0);
-            (Vec::from_iter(planned), !has_keys && core.engine.listed_len(Some(&name), None) == 0)
-        })
-        .await?;
+        let Remains { jobs, deferring, is_empty } = read_core(broker, move |core| remains(core, &name)).await?;
+        if !deferring.is_empty() {
+            let failure = JobCommand::ApplyPlan { change: PlannedChange::Fail, jobs: deferring };
+            if matches!(send(broker, Command::Job(failure)).await?, Reply::Cleaned(failed) if !failed.is_empty()) {
+                continue;
+            }
+        }
         if jobs.is_empty() && !is_empty {
             return Ok(false);
         }

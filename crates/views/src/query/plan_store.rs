@@ -3,6 +3,7 @@
 use crate::api::request::{CleanRequest, JobSelection, ScheduleRef};
 use crate::api::view::{Action, ApiError, ApiErrorCode, JobState};
 use crate::query::limits::{STORED_PLAN_JOBS_MAX, STORED_PLANS_MAX};
+use onceover_backend::saved::is_saving;
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::hash::{BuildHasher, RandomState};
@@ -43,7 +44,18 @@ struct Stored<T> {
     id: String,
     subject: Subject,
     jobs: usize,
+    /// Whether copies were turned on at the preview.
+    was_saving: bool,
     plan: T,
+}
+
+/// Fails if copies were turned on at a preview, which may have promised them, and are turned off at its confirmation.
+pub fn check_still_saving(was_saving: bool) -> Result<(), ApiError> {
+    if was_saving && !is_saving() {
+        let message = "Nothing was changed, because Save removed jobs was turned off after the preview. Open it again.";
+        return Err(ApiError::new(ApiErrorCode::Refused, message));
+    }
+    Ok(())
 }
 
 /// The newest plans, oldest first. Clones share them.
@@ -70,7 +82,7 @@ impl<T> PlanStore<T> {
         while plans.len() >= STORED_PLANS_MAX || (!plans.is_empty() && total(&plans) > STORED_PLAN_JOBS_MAX) {
             plans.pop_front();
         }
-        plans.push_back(Stored { id: id.clone(), subject, jobs, plan });
+        plans.push_back(Stored { id: id.clone(), subject, jobs, was_saving: is_saving(), plan });
         id
     }
 
@@ -87,6 +99,8 @@ impl<T> PlanStore<T> {
         let index = plans.iter().position(|stored| stored.id == id && stored.subject == *subject);
         let message = "Nothing was changed, because the preview has expired or was already confirmed. Open it again.";
         let expired = || ApiError::new(ApiErrorCode::Refused, message);
-        index.and_then(|index| plans.remove(index)).map(|stored| Some(stored.plan)).ok_or_else(expired)
+        let stored = index.and_then(|index| plans.remove(index)).ok_or_else(expired)?;
+        check_still_saving(stored.was_saving)?;
+        Ok(Some(stored.plan))
     }
 }

@@ -111,10 +111,12 @@ pub fn is_deferred(add: &Add) -> bool {
     matches!(add.decision, Decision::Deferred | Decision::DeferredUpdated)
 }
 
-/// Returns whether an add is deferred too, or is a deferred add that the broker has sent again.
-pub fn follows_deferral(add: &Add) -> bool {
-    let keeps_last = add.trace.options.as_ref().is_some_and(|options| options.dedup.keep_last);
-    is_deferred(add) || (keeps_last && add.client.as_deref() == Some("broker"))
+/// Returns whether `later` is deferred behind the same job as `add`, or is `add` as the broker has sent it again. After a release, several
+/// jobs can each have a deferred add with one key.
+pub fn follows_deferral(add: &Add, later: &Add) -> bool {
+    let age = |add: &Add| add.trace.status.as_ref().map(|status| status.age);
+    let is_other_add = age(add).zip(age(later)).is_some_and(|(own, other)| own != other);
+    (is_deferred(later) && later.job == add.job) || (later.ends_deferral() && !is_other_add)
 }
 
 fn deferral(source: &dyn DetailSource, add: &Add, job: &str, next: Option<Add>) -> Deferral {

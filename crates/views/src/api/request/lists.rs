@@ -231,6 +231,10 @@ pub struct KeyRef {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub seen_ttl: Option<SeenTtl>,
+    /// The `wasSaving` of the preview.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub was_saving: Option<bool>,
 }
 
 /// A key's TTL as a preview showed it. Once the owner is removed, nothing else tells the key from a new one whose owner had the same ID.

@@ -231,6 +231,10 @@ pub struct ReleasePreview {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub seen_ttl: Option<SeenTtl>,
+    /// Whether copies were turned on. Absent unless the release discards a deferred add.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub was_saving: Option<bool>,
     pub generation: u64,
     /// What happens to the owner and to the next add.
     pub text: String,

@@ -53,7 +53,7 @@ fn advise(add: &Add) -> Option<Advice> {
     let is_pending = has_started(state) == Some(false);
     // On Redis, a deferred add that a newer one overwrote looks like a duplicate.
     let may_have_been_deferred = dedup.is_inferred && dedup.keep_last && !is_by_id && state == JobState::Active;
-    if (is_pending && !add.has_lost_change()) || may_have_been_deferred {
+    if (is_pending && !add.has_lost_change()) || may_have_been_deferred || add.ends_deferral() {
         return None;
     }
     let Advice { text: advice, trial } = match adviser.library.system {

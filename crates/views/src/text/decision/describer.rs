@@ -87,8 +87,18 @@ impl<'a> Describer<'a> {
     fn deduplicated(&self) -> Explanation {
         let rule = self.rule_of_key();
         let key = if rule.is_some() && !self.is_short { "the key".to_owned() } else { self.key() };
-        let clause = if self.is_logged { self.held(&key) } else { self.holds(&key) };
+        let mut clause = if self.is_logged { self.held(&key) } else { self.holds(&key) };
+        if self.is_logged && !self.is_short && self.has_yielded() {
+            clause += " This add had been deferred behind an earlier owner, so the current owner's work was kept.";
+        }
         phrases::by("Deduplicated", rule.as_deref()).because(clause)
+    }
+
+    /// Returns whether a duplicate's options would have deferred it or replaced the owner. Only a deferred add is dropped despite them.
+    fn has_yielded(&self) -> bool {
+        let (Some(record), Some(state)) = (self.add.record, self.add.owner_state) else { return false };
+        let dedup = &record.add.spec.dedup;
+        dedup.keep_last && (dedup.replace || state == JobState::Active)
     }
 
     fn held(&self, key: &str) -> String {
