@@ -452,6 +452,7 @@ impl Model {
         }
         let spec = Rc::new(Spec { id, ..(**spec).clone() });
         if let Some(owner) = self.owner_with_newer_work(&spec, awaited) {
+            cover("stored add", "keeps newer work");
             let code = if spec.step.extend && !spec.step.replace { Code::NoTtl } else { Code::SameKey };
             self.decide(code, Some(owner));
             self.responses.push((spec.step.label, owner));

@@ -9,7 +9,7 @@ pub const STRATEGIES: [&str; 5] = ["default", "extend", "replace", "keep", "keep
 pub const OWNERS: [&str; 10] =
     ["queued", "retrying", "blocked", "parked", "active", "completed", "failed", "gone", "tied", "id reused"];
 /// The other coverage points, by subject.
-const COVERAGE_POINTS: [(&str, &str); 74] = [
+const COVERAGE_POINTS: [(&str, &str); 75] = [
     ("bulk", "accepted prefix"),
     ("bulk", "refused as a whole"),
     ("dependencies", "in a circle"),
@@ -83,6 +83,7 @@ const COVERAGE_POINTS: [(&str, &str); 74] = [
     ("failed child", "is forgotten"),
     ("flow", "made"),
     ("flow", "refused"),
+    ("stored add", "keeps newer work"),
     ("parked", "waits for its children"),
 ];
 /// A point with fewer hits in a full run counts as missed by the generator.

@@ -130,7 +130,7 @@ pub struct Probabilities {
 }
 
 /// Prefixes that set up states that random steps rarely reach. They use the labels 1 to 3.
-const PREFIXES: [&str; 4] = [
+const PREFIXES: [&str; 5] = [
     // A key with a TTL whose owner was removed, while another job has the owner's ID.
     "push 1 a id=x0 key=k0 ttl=6000\npull a\nack t0\npush 2 a id=x0",
     // The same state, but the owner failed.
@@ -139,6 +139,8 @@ const PREFIXES: [&str; 4] = [
     "push 1 a key=k0\npull a\npush 2 a key=k0 keep\npush 3 a key=k0 replace\npull a",
     // A job with two dependencies, one of which completed and was removed.
     "push 1 a id=x0 rmc\npush 2 a\npush 3 a after=1 after=2 key=k0\npull a\nack t0",
+    // An active parent whose child has been retried.
+    "push 1 a pending\npush 2 a after=1 child=1\npull a\nack t0\npull a\nretry-completed a",
 ];
 
 pub struct Generator<'a> {
