@@ -200,6 +200,8 @@ fn full_extra(follower: Arc<JobSpec>) -> Extra {
             depends_on: vec![JobId::parse("a"), JobId::parse("c2")],
         })),
         remove_when_linked: true,
+        deferred_order: Some(9),
+        add_order: Some(3),
         next_run: Some(Generation(7)),
         logs: vec![LogLine { at: Timestamp(8), level: "info".into(), message: "m".into() }],
         late_token: Some(LockToken(1)),

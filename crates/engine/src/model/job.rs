@@ -157,6 +157,12 @@ pub struct RareState {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[serde(rename = "stored_next")]
     pub deferred_add: Option<Box<Add>>,
+    /// When the deferred add was sent, as a number from the sequence of generations. Absent in data from before format 21.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub deferred_order: Option<u64>,
+    /// If the job was created from a deferred add, the [`RareState::deferred_order`] of that add.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub add_order: Option<u64>,
     /// For a repeating job, the run that its completion created.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_run: Option<Generation>,

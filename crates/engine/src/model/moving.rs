@@ -75,7 +75,7 @@ impl Obstacle {
             unresolved: _, parked_by_worker: _, links: _, remove_when_linked: _,
             // The history of earlier attempts.
             initial_state: _, progress_message: _, stacktrace: _, failure: _, failed_attempts: _, auto_retries: _,
-            next_run: _, late_token: _, timed_out: _,
+            deferred_order: _, add_order: _, next_run: _, late_token: _, timed_out: _,
         } = state;
         match deferred_add {
             Some(_) => Some(Obstacle::DeferredAdd),

@@ -90,7 +90,7 @@ impl Engine {
         self.admit_planned(now, source, add, plan, effects)
     }
 
-    fn admit_planned(
+    pub(super) fn admit_planned(
         &mut self,
         now: Timestamp,
         source: Source,
@@ -161,7 +161,8 @@ impl Engine {
             Action::RejectDependents(entry) => Err(Rejection::CannotReplace(owner(self, entry).1)),
             Action::Defer { owner, entry } => {
                 self.set_key_ttl(entry, None, None);
-                self.job_mut(owner).set_deferred_add(add.clone());
+                let order = self.next_number();
+                self.job_mut(owner).set_deferred_add(add.clone(), order);
                 self.dirty.job(owner);
                 let id = self.job(owner).id.clone();
                 Ok(self.deduplicated(now, add, (owner, id), "keepLast", effects))
@@ -308,15 +309,6 @@ impl Engine {
                 return id;
             }
         }
-    }
-
-    /// Applies the add that was deferred until the end of the job `awaited`.
-    pub(crate) fn admit_deferred(&mut self, now: Timestamp, mut add: Add, awaited: Generation, effects: &mut Effects) {
-        self.drop_taken_id(&mut add);
-        let source = Source { origin: Origin::Internal, bulk: None, replay_of: None };
-        let plan = self.plan_deferred(now, &add, awaited);
-        // There is no client to respond to. A rejection is recorded in the add log.
-        let _ = self.admit_planned(now, source, add, plan, effects);
     }
 
     /// Adds the job for a schedule's run.

@@ -374,9 +374,9 @@ impl Engine {
     /// Responds to the requests that wait for a finished job, and applies its deferred `keepLastIfActive` add.
     fn after_finish(&mut self, generation: Generation, now: Timestamp, effects: &mut Effects) {
         self.respond_to_waits(generation, effects);
-        let next = self.job_mut(generation).extra.rare.as_deref_mut().and_then(|rare| rare.deferred_add.take());
+        let next = self.job_mut(generation).take_deferred_add();
         if let Some(next) = next {
-            self.admit_deferred(now, *next, generation, effects);
+            self.admit_deferred(now, next, effects);
         }
     }
 

@@ -37,7 +37,8 @@ impl Job {
         hasher.finish()
     }
 
-    pub(crate) fn set_deferred_add(&mut self, add: Add) {
+    pub(crate) fn set_deferred_add(&mut self, add: Add, order: u64) {
+        self.rare_mut().deferred_order = Some(order);
         let slot = &mut self.rare_mut().deferred_add;
         let is_edit = slot.as_ref().is_some_and(|old| old.data != add.data || old.spec != add.spec);
         *slot = Some(Box::new(add));

@@ -198,11 +198,11 @@ impl Engine {
         }
         let (id, queue) = (job.id.clone(), job.queue);
         // A deferred add was already acknowledged to its client, so it must still be applied.
-        let stored = self.job_mut(generation).extra.rare.as_deref_mut().and_then(|rare| rare.deferred_add.take());
+        let stored = self.job_mut(generation).take_deferred_add();
         self.remove_job(generation, Some(FreedBy::Stalled), now);
         self.emit(effects, queue, Some(&id), now, EventKind::Removed { prev: JobState::Active });
         if let Some(stored) = stored {
-            self.admit_deferred(now, *stored, generation, effects);
+            self.admit_deferred(now, stored, effects);
         }
         true
     }

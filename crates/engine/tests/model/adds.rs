@@ -4,7 +4,7 @@ use crate::adding::AddStep;
 use crate::commands::{REPEAT_EVERY, RULE_KEY};
 use crate::coverage::cover;
 use crate::flows::Parent;
-use crate::naive::{Code, Decided, Entry, Generation, Id, Job, Model, Rejection, Response, Spec, State};
+use crate::naive::{Code, Decided, Entry, Generation, Id, Job, Model, Rejection, Response, Sent, Spec, State};
 use std::rc::Rc;
 
 struct Admitted {
@@ -184,7 +184,8 @@ impl Model {
         let is_tied = self.waits_for(owner_id) || Model::is_linked_to(spec, owner_id);
         self.cover_decision(step, owner, is_tied);
         if step.keep && is_active {
-            let had = self.jobs[owner].deferred_add.replace(spec.clone()).is_some();
+            let sent = (self.jobs.len(), step.label);
+            let had = self.jobs[owner].deferred_add.replace((spec.clone(), sent)).is_some();
             self.entries[entry].expires_at = None;
             return KeyDecision::Respond(if had { Code::Updated } else { Code::Held }, "keepLast");
         }
@@ -322,6 +323,7 @@ impl Model {
             retry_at: None,
             expires_at: None,
             deferred_add: None,
+            sent: (self.jobs.len(), u32::MAX),
             delivery: None,
             late: None,
             timed_out: Vec::new(),
@@ -385,8 +387,8 @@ impl Model {
         } else {
             self.will_report_to_parent(generation);
         }
-        if let Some(next) = next {
-            self.admit_deferred(&next, generation);
+        if let Some((next, sent)) = next {
+            self.admit_deferred(&next, sent);
         }
         if remove {
             self.jobs[generation].state = State::Gone;
@@ -441,7 +443,7 @@ impl Model {
 
     /// Applies a deferred `keepLastIfActive` add as an ordinary add. The contract does not cover dependencies that were removed after the
     /// add was accepted, so the job waits for them like any job whose dependency is removed.
-    pub fn admit_deferred(&mut self, spec: &Rc<Spec>, awaited: Generation) {
+    pub fn admit_deferred(&mut self, spec: &Rc<Spec>, sent: Sent) {
         let is_free = |id: Id| match self.by_id(id) {
             Some(twin) => !self.jobs[twin].is_live(),
             None => !(self.completed_ids.contains(&id) && self.waits_for(id)),
@@ -451,7 +453,7 @@ impl Model {
             cover("stored add", "follows without its jobId");
         }
         let spec = Rc::new(Spec { id, ..(**spec).clone() });
-        if let Some(owner) = self.owner_with_newer_work(&spec, awaited) {
+        if let Some(owner) = self.owner_with_newer_work(&spec, sent) {
             cover("stored add", "keeps newer work");
             let code = if spec.step.extend && !spec.step.replace { Code::NoTtl } else { Code::SameKey };
             self.decide(code, Some(owner));
@@ -461,20 +463,29 @@ impl Model {
         let before = self.jobs.len();
         // There is no client to respond to.
         let _ = self.admit(&spec);
+        if let Some(created) = self.jobs.get_mut(before) {
+            created.sent = sent;
+        }
+        for (deferred, at) in self.jobs.iter_mut().filter_map(|job| job.deferred_add.as_mut()) {
+            if Rc::ptr_eq(deferred, &spec) {
+                *at = sent;
+            }
+        }
         cover("stored add", if self.jobs.len() > before { "follows" } else { "meets another owner" });
     }
 
-    /// Returns the key's owner, if a deferred add would overwrite its deferred add, or would replace it although it is the later job.
-    fn owner_with_newer_work(&mut self, spec: &Rc<Spec>, awaited: Generation) -> Option<Id> {
+    /// Returns the key's owner, if a deferred add would replace it or its deferred add although those were sent later.
+    fn owner_with_newer_work(&mut self, spec: &Rc<Spec>, sent: Sent) -> Option<Id> {
         let entry = self.valid(spec.step.queue, spec.step.key?)?;
         let Entry { owner, owner_id, .. } = self.entries[entry];
+        let defers_newer = self.jobs[owner].deferred_add.as_ref().is_some_and(|(_, other)| *other > sent);
         if self.jobs[owner].state == State::Active {
-            return self.jobs[owner].deferred_add.is_some().then_some(owner_id);
+            return defers_newer.then_some(owner_id);
         }
         let is_replaced = matches!(self.decide_key(spec, entry), KeyDecision::Replace)
             && self.has_room(spec, Some(owner)).is_ok()
             && !self.forms_cycle(std::slice::from_ref(spec));
-        (is_replaced && owner > awaited).then_some(owner_id)
+        (is_replaced && (defers_newer || self.jobs[owner].sent > sent)).then_some(owner_id)
     }
 }
 

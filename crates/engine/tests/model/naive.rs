@@ -26,6 +26,9 @@ pub enum Id {
     Flow(u32),
 }
 
+/// When an add was sent: the number of jobs that existed then, and for a deferred add its label. A job follows all such adds.
+pub type Sent = (usize, u32);
+
 /// An add with its references resolved.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Spec {
@@ -88,7 +91,8 @@ pub struct Job {
     /// A dead letter's automatic retry time and, below, its expiration time.
     pub retry_at: Option<i64>,
     pub expires_at: Option<i64>,
-    pub deferred_add: Option<Rc<Spec>>,
+    pub deferred_add: Option<(Rc<Spec>, Sent)>,
+    pub sent: Sent,
     pub delivery: Option<Delivery>,
     /// The delivery whose lock was lost. Its result is still accepted.
     pub late: Option<usize>,

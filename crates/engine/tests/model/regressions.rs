@@ -14,7 +14,26 @@ fn a_queue_dropped_in_the_tick_that_woke_it_is_not_served() {
 }
 
 #[test]
-fn a_deferred_add_may_replace_a_job_that_awaits_recovery() {
+fn a_deferred_add_may_replace_an_older_job_that_awaits_recovery() {
+    check(
+        "
+        push 1 a key=k0 attempts=1
+        pull a
+        push 2 a key=k0 replace keep
+        push 3 a key=k0 replace attempts=1
+        pull a
+        push 4 a key=k0 replace keep
+        push 5 a key=k0 replace
+        cancel 5
+        ack 1
+        pull a
+        restart
+        ",
+    );
+}
+
+#[test]
+fn a_deferred_add_keeps_a_newer_job_that_awaits_recovery() {
     check(
         "
         push 1 a key=k0 attempts=1

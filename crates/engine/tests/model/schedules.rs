@@ -197,8 +197,8 @@ impl Model {
         cover("schedule", "drops a job whose delivery was lost");
         let stored = self.jobs[at].deferred_add.take();
         self.remove_job(at);
-        if let Some(stored) = stored {
-            self.admit_deferred(&stored, at);
+        if let Some((stored, sent)) = stored {
+            self.admit_deferred(&stored, sent);
         }
         true
     }

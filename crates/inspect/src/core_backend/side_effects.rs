@@ -75,6 +75,7 @@ pub fn deleted_by_failure(core: &CoreView<'_>, job: &Job) -> Vec<(backend::Job, 
         for loss in core.engine.deferred_losses(core.now, job) {
             deleted.push(match loss {
                 DeferredLoss::Add => (deferred_row(core, job), Cause::NotAdded),
+                DeferredLoss::AddOf(owner) => (deferred_row(core, owner), Cause::Replaced),
                 DeferredLoss::Job(replaced) => (describe(core, replaced), Cause::Replaced),
             });
         }
