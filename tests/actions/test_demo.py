@@ -64,5 +64,6 @@ def test_removal_keeps_an_add_that_is_deferred_behind_a_sample_job(broker):
         wire.call("PUSH", queue="sample-docs", data={}, uniqueKey="doc-7", tags=["onceover-sample"])
         wire.call("PULL", queue="sample-docs", owner="worker", lockTtl=3_600_000)
         wire.call("PUSH", queue="sample-docs", data={"own": True}, uniqueKey="doc-7", dedup={"keepLastIfActive": True})
+        wire.call("PUSH", queue="sample-docs", data={}, uniqueKey="doc-7", dedup={"replace": True}, tags=["onceover-sample"])
         contains(broker.rpc({"type": "removeDemo"})["message"], "Kept the queue `sample-docs`")
         same((demo(broker), [job["data"] for job in wire.call("GetJobs", queue="sample-docs")["jobs"]]), (None, [{"own": True}]))

@@ -1,4 +1,5 @@
 """A change that is not a removal loses no job as a side effect."""
+import itertools
 import json
 import os
 
@@ -119,6 +120,24 @@ def test_a_deferred_add_keeps_the_newer_work_of_another_owner(broker, wire, newe
         contains(str(broker.rpc({"type": "add", "seq": 4})), "later became job")
 
 
+def test_the_newest_deferred_add_runs_in_whichever_order_the_owners_finish(wire):
+    options = {"uniqueKey": "k", "dedup": {"keepLastIfActive": True, "replace": True}}
+    for order, is_held in itertools.product(itertools.permutations(range(3)), (False, True)):
+        claims = []
+        for number in range(3):
+            push(wire, "owner", **options)
+            pulled = wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)
+            claims.append({"id": pulled["job"]["id"], "token": pulled["token"]})
+            if number < 2:
+                push(wire, number, **options)
+            if number < 2 or not is_held:
+                wire.call("RemoveJobDeduplicationKey", id=pulled["job"]["id"])
+        for number in order:
+            wire.call("ACK", **claims[number])
+        assert [job["data"]["v"] for job in wire.call("GetJobs", queue="q", state="waiting")["jobs"]] == [1], (order, is_held)
+        wire.call("Obliterate", queue="q")
+
+
 def test_a_failure_saves_what_the_deferred_add_of_a_parent_replaces(broker, wire):
     wire.call("Discard", id=push(wire, "dead", jobId="reused"))
     parent = push(wire, "parent", **DEFERRING)
@@ -178,6 +197,20 @@ def test_a_replay_warns_if_its_job_expires_at_once(broker, wire, ttl, runs):
     wire.call("Cancel", id=push(wire, "old", ttl=ttl, timestamp=wire.call("Ping")["data"]["time"] - 2 * HOUR))
     output = run("replay", "--port", broker.port, "--queue", "q", "--add", 1, "--yes").stderr
     assert ("will delete the job" not in output, bool(wire.call("PULL", queue="q")["job"])) == (runs, runs)
+
+
+@pytest.mark.parametrize(("delay", "age", "code"), [(2 * HOUR, 0, 3), (0, 2 * HOUR, 3), (1000, 0, 0)])
+def test_a_recovery_skips_a_job_that_would_expire(broker, wire, delay, age, code):
+    wire.call("Cancel", id=push(wire, "old", ttl=HOUR, delay=delay, timestamp=wire.call("Ping")["data"]["time"] - age))
+    output = run("replay", "--port", broker.port, "--queue", "q", "--not-run", "--yes", code=code).stderr
+    assert ("will delete the job" in output) == bool(code)
+
+
+@pytest.mark.parametrize("had_replace", [True, False])
+def test_a_local_replay_says_whether_the_replaced_job_had_replace(broker, wire, had_replace):
+    wire.call("Cancel", id=push(wire, "replayed", **REPLACING))
+    push(wire, "owner", uniqueKey="k", dedup={"replace": had_replace})
+    assert ("had no `replace`" not in str(broker.replay(1))) == had_replace
 
 
 def test_a_local_job_is_not_queued_again_after_its_ttl(broker, wire):

@@ -43,17 +43,20 @@ def test_a_removal(t, form):
 def test_the_release_of_a_key_with_a_deferred_add(t, form):
     def preview(text):
         one = t.rpc("releasePreview", queue="q", key="k")
-        contains(one["text"], text)
+        assert one["text"].count(text) == 1
         return {name: one[name] for name in ("queue", "key", "ownerId", "generation", "wasSaving")}
 
     owner = t.server.add_in_state("q", "active", **DEFERRING)
     t.server.add("q", **DEFERRING)
     t.server.redis("DEL", f"bull:q:{owner}", f"bull:q:{owner}:lock", "bull:q:active")
     t.connect(allow_changes=True)
+    # BullMQ ignores a TTL with `keepLastIfActive`.
+    assert "Give the key a TTL" not in str(t.rpc("key", queue="q", key="k")["diagnosis"]["prevention"])
     key = preview("7 days")
     keys = t.rpc("keysPreview", keys={"by": "refs", "keys": [key | {"wasSaving": None}]})["keys"]
     turn_saving_off(t, form)
     assert_refused(t, "releaseKey", **key)
+    keys = t.rpc("keysPreview", keys={"by": "refs", "keys": keys})["keys"]
     assert_refused(t, "releaseKeys", keys=keys, leaveOutActive=False)
     assert t.server.redis("EXISTS", "bull:q:dn:k") == 1
     t.change("releaseKey", **preview("turned off"))

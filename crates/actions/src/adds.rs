@@ -159,9 +159,7 @@ impl Warnings {
         {
             *last += &format!(" {}", copies.text);
         }
-        if decision.outcome() == Outcome::Created && expires_at_once(backend, plan).await? {
-            losses.push(EXPIRES_AT_ONCE.to_owned());
-        }
+        losses.extend(expiry_warning(backend, plan).await?.map(str::to_owned));
         if plan.prediction.has_unchecked_dependents {
             losses.push(Consequence::UncheckedDependents.to_string());
         }
@@ -203,13 +201,22 @@ impl Warnings {
 const EXPIRES_AT_ONCE: &str = "The job's `ttl` counts from its `timestamp` and has expired, so the server will delete the job instead of \
     running it. Add a job without `timestamp` instead.";
 
-async fn expires_at_once(backend: &Guarded, plan: &AddJob) -> Result<bool, Error> {
+const EXPIRES_WHILE_DELAYED: &str = "The job's `ttl` is shorter than its `delay`, so the server will delete the job instead of running it. \
+    Add a job with a longer `ttl` instead.";
+
+/// Says why the `ttl` of a new bunqueue job would expire before the job can start.
+pub(crate) async fn expiry_warning(backend: &Guarded, plan: &AddJob) -> Result<Option<&'static str>, Error> {
+    if backend.system().is_on_redis() || plan.prediction.decision.outcome() != Outcome::Created {
+        return Ok(None);
+    }
     let options: serde_json::Value =
         plan.request.options.as_deref().and_then(|text| text.parse().ok()).unwrap_or_default();
-    match (options["timestamp"].as_f64(), options["ttl"].as_f64()) {
-        (Some(start), Some(ttl)) if !backend.system().is_on_redis() => Ok(start + ttl < backend.now().await? as f64),
-        _ => Ok(false),
+    let Some(ttl) = options["ttl"].as_f64() else { return Ok(None) };
+    if options["delay"].as_f64().is_some_and(|delay| delay > ttl) {
+        return Ok(Some(EXPIRES_WHILE_DELAYED));
     }
+    let Some(start) = options["timestamp"].as_f64() else { return Ok(None) };
+    Ok((start + ttl < backend.now().await? as f64).then_some(EXPIRES_AT_ONCE))
 }
 
 /// Returns the status of the add that a plan replays. A broker is asked again, because a form can stay open for long.

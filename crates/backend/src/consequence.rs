@@ -77,7 +77,7 @@ pub enum Consequence {
     MayHaveSucceeded,
     /// A retry puts a bunqueue job back under its `ttl`, which does not apply to a finished job.
     #[strum(
-        to_string = "The job's `ttl` counts from its add, and a retry does not restart it. Unless a worker starts the job in time, the server deletes it without a copy. A replay keeps the failed job."
+        to_string = "The job's `ttl` counts from its add, and a retry does not restart it. Unless a worker starts the job in time, the server deletes it without a copy. To start a new `ttl`, replay the job instead."
     )]
     MayExpire,
     /// A requeue cannot stop a worker that is still alive.

@@ -37,7 +37,10 @@
     void preview.load(fetchPreview, true).then(() => {
       const keys = preview.value?.keys;
       firstNote = preview.value?.note;
-      if (bulk.keys?.by === 'matching' && keys) asked = bulk.keys = { by: 'refs', keys };
+      if (!bulk.keys || !keys) return;
+      bulk.keys = { by: 'refs', keys };
+      // The state stores a proxy, which is not identical to the assigned object.
+      asked = bulk.keys;
     });
   });
   followPulse(500, () => {

@@ -63,7 +63,9 @@
       current = await ask({ type: 'releasePreview', queue: preview.queue, key: preview.key });
       gone = false;
       // The server needs the first TTL to recognize a new key whose removed owner had the same ID.
-      if (seen && isSameOwner(seen, current)) seen = { ...current, seenTtl: seen.seenTtl ?? current.seenTtl };
+      if (seen && isSameOwner(seen, current)) {
+        seen = { ...current, seenTtl: seen.seenTtl ?? current.seenTtl, wasSaving: seen.wasSaving || current.wasSaving };
+      }
     } catch (reason) {
       // Any other error says nothing about the key. A release still checks its owner and generation.
       if (reason instanceof HostError && reason.code === 'notFound') gone = true;

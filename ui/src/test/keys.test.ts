@@ -2,6 +2,7 @@
 import { cleanup, render, screen, waitFor, within } from '@testing-library/svelte';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
+import { bulk } from '../keys/keyActions.svelte';
 import { live } from '../lib/live.svelte';
 import { HostError } from '../platform';
 import { FakeHost } from './fakeHost';
@@ -77,6 +78,37 @@ it('says so when the key changed, and releases it only after another look', asyn
   await user.click(await screen.findByTestId('keys.release.confirm'));
   await waitFor(() => expect(host.sent('releaseKey').map((r) => r.generation)).toEqual([7, 8]));
 });
+
+it('a release still expects the copy that an earlier preview promised', async () => {
+  host.handlers.key = () => ({ ...keyDetail(waiting), release: { ...releasePreview(waiting), wasSaving: true } });
+  host.handlers.releasePreview = () => ({ ...releasePreview(waiting), wasSaving: false, text: 'Turned off.' });
+  const user = await openRelease();
+  await screen.findByText('Turned off.');
+  await user.click(screen.getByTestId('keys.release.confirm'));
+  expect(host.sent('releaseKey')[0]?.wasSaving).toBe(true);
+});
+
+it.each(['refs', 'matching'] as const)(
+  'a bulk release by %s keeps the note and keys of its first preview',
+  async (by) => {
+    const keys = [{ ...seen, wasSaving: true }];
+    const preview = { revision: 1, now: NOW, keys, changed: 0, groups: [], active: 0, sample: [], undoable: false };
+    let previews = 0;
+    host.handlers.keysPreview = () =>
+      ++previews === 1
+        ? { ...preview, note: 'First note.', outlook: null }
+        : { ...preview, note: null, outlook: 'Refreshed.' };
+    render(App);
+    await screen.findAllByTestId('keys.row');
+    bulk.keys = by === 'refs' ? { by, keys: [seen] } : { by, filter: '', chip: 'all' };
+    await screen.findByText('First note.');
+    host.hint();
+    await screen.findByText('Refreshed.');
+    await waitFor(() => expect(host.sent('keysPreview').at(-1)?.keys).toEqual({ by: 'refs', keys }));
+    expect(screen.queryByText('First note.')).not.toBeNull();
+    bulk.keys = null;
+  },
+);
 
 it('puts the focus on Cancel when two jobs could run at once', async () => {
   host.handlers.key = () => keyDetail(keyRow());

@@ -156,6 +156,9 @@ impl Recovery {
         if plan.prediction.deletes_unfinished_work() {
             return Err(refused(text::DELETES_WORK));
         }
+        if let Some(warning) = adds::expiry_warning(backend, &plan).await? {
+            return Err(refused(warning));
+        }
         if decision.outcome() == Outcome::Created || decision == DecisionCode::NextHeld {
             let add = Add::new(add.queue.clone(), add.at, add.id.clone(), add.decision.clone());
             self.steps.push(Step { seq, add, previewed, plan });

@@ -5,7 +5,7 @@ use crate::saved::text::forecast;
 use crate::ui::details::{self, DetailSource};
 use crate::ui::{FoundKey, FoundKeys, RowSource, Snapshot};
 use onceover_backend::saved::is_saving;
-use onceover_backend::{Backend, Guarded, Intent, JobState, Key, KeyKind, Verdict};
+use onceover_backend::{Intent, JobState, Key, KeyKind, Verdict};
 use onceover_views::api::request::{KeyRef, KeySelection, KeysQuery, SeenTtl};
 use onceover_views::api::view::{self, ApiError, KeyGroup, KeysPreview, ReleasePreview};
 use onceover_views::changes::keys::{check_limit, describe_owners};
@@ -14,22 +14,14 @@ use onceover_views::text::plan::joined;
 use onceover_views::text::words::{backend_state_view, count, plural, state_name};
 use std::collections::BTreeMap;
 
-/// Completes the preview in a key's drawer with the server's refusal, or with what will be saved.
+/// Adds the server's refusal, if any, to the preview in a key's drawer.
 pub async fn preview_one(source: &dyn DetailSource, queue: String, key: String) -> Result<ReleasePreview, ApiError> {
-    let mut preview = details::key::open(source, queue.clone(), key.clone(), false).await?.release;
-    if !preview.allowed {
-        return Ok(preview);
-    }
-    let Some(queue) = source.find_queue(&queue).await? else { return Ok(preview) };
-    let backend = source.backend();
-    if let Err(error) = backend.check_intent(&queue.name, Intent::Release(&key)).await {
-        return Ok(ReleasePreview { allowed: false, reason: Some(error.message), ..preview });
-    }
-    if preview.was_saving.is_some()
-        && let Some(key) = backend.key(&queue.name.to_string(), &key).await?
-        && let Some(note) = copies_note(backend, &[key]).await
+    let preview = details::key::open(source, queue.clone(), key.clone(), false).await?.release;
+    if preview.allowed
+        && let Some(queue) = source.find_queue(&queue).await?
+        && let Err(error) = source.backend().check_intent(&queue.name, Intent::Release(&key)).await
     {
-        preview.text += &format!(" {note}");
+        return Ok(ReleasePreview { allowed: false, reason: Some(error.message), ..preview });
     }
     Ok(preview)
 }
@@ -38,7 +30,8 @@ pub async fn preview(source: &dyn RowSource, selection: KeySelection) -> Result<
     let seen = |key: &Key, named: KeyRef| KeyRef {
         owner_state: Some(owner_state(key)),
         seen_ttl: seen_ttl(key),
-        was_saving: was_saving(key),
+        // An open dialog repeats its preview, but keeps showing the promise of the first one.
+        was_saving: named.was_saving.max(was_saving(key)),
         ..named
     };
     let (mut found, mut refs, mut protected) = (FoundKeys::default(), Vec::new(), 0);
@@ -73,7 +66,9 @@ pub async fn preview(source: &dyn RowSource, selection: KeySelection) -> Result<
         )),
     };
 
-    let deferred_note = joined(deferred_note.into_iter().chain(copies_note(source.backend(), &keys).await));
+    let deferring: Vec<Key> = keys.iter().filter(|key| loses_deferred_add(key)).cloned().collect();
+    let copies = forecast(source.backend(), &plan_release(source.backend(), &deferring, DeferredAdd::Discard)).await;
+    let deferred_note = joined(deferred_note.into_iter().chain(copies.map(|note| note.text)));
     let more = has_more
         .then(|| format!("Too many keys match. This action applies to the first {}.", count(BULK_KEYS_MAX as u64)));
     let with_ids = keys.iter().filter(|key| key.has_blocking_job_id()).count() as u64;
@@ -111,12 +106,6 @@ pub fn seen_ttl(key: &Key) -> Option<SeenTtl> {
 /// Returns whether copies are turned on, if the key's release would need one.
 pub fn was_saving(key: &Key) -> Option<bool> {
     loses_deferred_add(key).then(is_saving)
-}
-
-/// Says whether the deferred adds that a release discards will be saved.
-async fn copies_note(backend: &Guarded, keys: &[Key]) -> Option<String> {
-    let deferring: Vec<Key> = keys.iter().filter(|key| loses_deferred_add(key)).cloned().collect();
-    forecast(backend, &plan_release(backend, &deferring, DeferredAdd::Discard)).await.map(|note| note.text)
 }
 
 fn loses_deferred_add(key: &Key) -> bool {

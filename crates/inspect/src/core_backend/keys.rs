@@ -15,8 +15,13 @@ use std::sync::Arc;
 /// Describes a key with its whole TTL, and with its owner's generation as [`Owner::version`].
 pub fn describe(core: &CoreView<'_>, entry: &KeyEntry, cache: &mut BlockerCache) -> Key {
     let key = local_key::key(core, entry, cache);
-    let dedup =
-        Some(Dedup { ttl_ms: entry.ttl().map(|ttl| ttl.0.unsigned_abs()), is_inferred: true, ..Dedup::default() });
+    let replace = core.engine.job_by_generation(entry.owner).is_some_and(|job| job.spec.dedup.replace);
+    let dedup = Some(Dedup {
+        ttl_ms: entry.ttl().map(|ttl| ttl.0.unsigned_abs()),
+        replace,
+        is_inferred: true,
+        ..Dedup::default()
+    });
     Key { owner: key.owner.map(|owner| Owner { version: entry.owner.0.to_string(), dedup, ..owner }), ..key }
 }
 

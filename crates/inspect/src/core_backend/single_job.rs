@@ -84,8 +84,9 @@ pub async fn fail(rows: &CoreRows, plan: Option<&str>, id: String) -> Outcome {
     let failing = JobId::parse(&id);
     Ok(match save_and_execute(rows, Command::Job(command), move |core| find_deleted(core, &failing)).await? {
         Err(reason) => refused(RefusalCode::NotPossible, reason),
-        Ok((Reply::Cleaned(failed), _)) if !failed.is_empty() => {
-            ActionResult { job_id: Some(id), ..done(format!("Marked job {label} as failed.")) }
+        Ok((Reply::Cleaned(failed), deleted)) if !failed.is_empty() => {
+            let detail = (deleted > 0).then(|| "The failure has deleted at least one job or deferred add.".to_owned());
+            ActionResult { job_id: Some(id), detail, ..done(format!("Marked job {label} as failed.")) }
         }
         _ => ui::jobs::job_changed(&label),
     })

@@ -176,7 +176,8 @@ async fn remove_queue(broker: &BrokerHandle, queue: Arc<str>) -> Result<bool, Ap
     loop {
         let name = Arc::clone(&queue);
         let Remains { jobs, deferring, is_empty } = read_core(broker, move |core| remains(core, &name)).await?;
-        if !deferring.is_empty() {
+        // The other sample jobs go first, because one of them may hold a deferred add's key.
+        if jobs.is_empty() && !deferring.is_empty() {
             let failure = JobCommand::ApplyPlan { change: PlannedChange::Fail, jobs: deferring };
             if matches!(send(broker, Command::Job(failure)).await?, Reply::Cleaned(failed) if !failed.is_empty()) {
                 continue;

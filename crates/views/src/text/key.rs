@@ -239,7 +239,7 @@ pub fn job_id_remains(id: &str) -> String {
 }
 
 /// Follows the description of a release whose owner has a deferred add.
-const DEFERRED_ADD_REMAINS: &str = " A deferred add remains, and is sent when the current job finishes.";
+const DEFERRED_ADD_REMAINS: &str = " A deferred add remains, and is sent when the current job finishes. A newer job with the key can run before it, or take its place.";
 
 /// Follows the description of a release that cuts a TTL short.
 pub const EARLY_RELEASE_RISK: &str = " Release the key only if it is safe to repeat the work before the TTL expires.";

@@ -66,7 +66,7 @@ fn a_release_is_described_as_for_the_local_broker() {
     assert_eq!(effect, text);
     let mut deferred = key(JobState::Active, None);
     deferred.has_deferred_add = true;
-    assert!(release(&deferred, false).ends_with("A deferred add remains, and is sent when the current job finishes."));
+    assert!(release(&deferred, false).ends_with("A deferred add remains, and is sent when the current job finishes. A newer job with the key can run before it, or take its place."));
     assert!(release(&deferred, true).ends_with("The deferred add will be discarded."));
     deferred.owner = None;
     assert!(release(&deferred, true).starts_with("No job holds `order-42`."));

@@ -42,7 +42,9 @@ pub fn advise_on_payloads(diagnosis: &mut Diagnosis, adds: &[Add]) {
         ),
         format!("{option}: `${{id}}-${{taskId}}`"),
     );
-    let mut dropped = adds.iter().filter(|add| add.is_dropped() && !add.key.as_deref().is_some_and(is_rule_key));
+    let mut dropped = adds
+        .iter()
+        .filter(|add| add.is_dropped() && !add.ends_deferral() && !add.key.as_deref().is_some_and(is_rule_key));
     if dropped.clone().any(Add::has_lost_change) {
         diagnosis.prevention.insert(0, advice);
     } else if diagnosis.kind == Some(BlockKind::JobId)
@@ -133,7 +135,8 @@ fn stray(key: &Key, owner: &Owner, system: System) -> Vec<Prevention> {
         let text = "Do not combine `keepLastIfActive` with `ttl` and `extend`. Such an add makes a finished job's key permanent.";
         return vec![change(text, "deduplication: { id, keepLastIfActive: true }").with(KEEP_LAST)];
     }
-    let mut changes = vec![add_ttl(system)];
+    // A deferred add shows that the producer uses `keepLastIfActive`.
+    let mut changes = if key.has_deferred_add { Vec::new() } else { vec![add_ttl(system)] };
     // A queue without a version may not use the npm package.
     if system == System::BullMq && owner.state == JobState::Gone && key.assumption != Some(Assumption::UnknownVersion) {
         changes.push(change(
