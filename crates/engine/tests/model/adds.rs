@@ -4,10 +4,10 @@ use crate::adding::AddStep;
 use crate::commands::{REPEAT_EVERY, RULE_KEY};
 use crate::coverage::cover;
 use crate::flows::Parent;
-use crate::naive::{Code, Decided, Entry, Generation, Id, Job, Model, Rejection, Response, Sent, Spec, State};
+use crate::naive::{Code, Decided, Entry, Generation, Id, Job, Model, Rejection, Response, Spec, State};
 use std::rc::Rc;
 
-struct Admitted {
+pub struct Admitted {
     id: Id,
     duplicate: Option<&'static str>,
     replaced: Option<Id>,
@@ -74,7 +74,7 @@ impl Model {
         unknown.or_else(|| self.check_parent(spec).err())
     }
 
-    fn decide(&mut self, code: Code, id: Option<Id>) {
+    pub fn decide(&mut self, code: Code, id: Option<Id>) {
         self.decided.push(Decided { code, id, created: None });
     }
 
@@ -108,7 +108,7 @@ impl Model {
         }
     }
 
-    fn admit(&mut self, spec: &Rc<Spec>) -> Result<Admitted, Rejection> {
+    pub fn admit(&mut self, spec: &Rc<Spec>) -> Result<Admitted, Rejection> {
         let queue = spec.step.queue;
         let retired = match self.decide_id(spec) {
             IdDecision::Free(retired) => retired,
@@ -175,7 +175,7 @@ impl Model {
     }
 
     /// Applies the add's strategy to the key's owner. Also extends the TTL or defers the add.
-    fn decide_key(&mut self, spec: &Rc<Spec>, entry: usize) -> KeyDecision {
+    pub fn decide_key(&mut self, spec: &Rc<Spec>, entry: usize) -> KeyDecision {
         let step = &spec.step;
         let Entry { owner, owner_id, .. } = self.entries[entry];
         let owner_state = self.jobs[owner].state;
@@ -278,7 +278,7 @@ impl Model {
     }
 
     /// Returns whether the new jobs would form a cycle, among themselves or with jobs that already wait for them.
-    fn forms_cycle(&self, specs: &[Rc<Spec>]) -> bool {
+    pub fn forms_cycle(&self, specs: &[Rc<Spec>]) -> bool {
         let mut left: Vec<&Rc<Spec>> = specs.iter().filter(|spec| self.may_be_waited_for(spec)).collect();
         let stands_for =
             |id: &Id, other: &Spec| other.id.is_some_and(|other| other == *id || self.waiting_on(other).contains(id));
@@ -440,57 +440,10 @@ impl Model {
         let entry = step.key.and_then(|key| self.valid(step.queue, key)).map(|entry| &self.entries[entry]);
         entry.is_some_and(|entry| entry.owner != at && self.jobs[entry.owner].is_live())
     }
-
-    /// Applies a deferred `keepLastIfActive` add as an ordinary add. The contract does not cover dependencies that were removed after the
-    /// add was accepted, so the job waits for them like any job whose dependency is removed.
-    pub fn admit_deferred(&mut self, spec: &Rc<Spec>, sent: Sent) {
-        let is_free = |id: Id| match self.by_id(id) {
-            Some(twin) => !self.jobs[twin].is_live(),
-            None => !(self.completed_ids.contains(&id) && self.waits_for(id)),
-        };
-        let id = spec.id.filter(|id| is_free(*id));
-        if id != spec.id {
-            cover("stored add", "follows without its jobId");
-        }
-        let spec = Rc::new(Spec { id, ..(**spec).clone() });
-        if let Some(owner) = self.owner_with_newer_work(&spec, sent) {
-            cover("stored add", "keeps newer work");
-            let code = if spec.step.extend && !spec.step.replace { Code::NoTtl } else { Code::SameKey };
-            self.decide(code, Some(owner));
-            self.responses.push((spec.step.label, owner));
-            return;
-        }
-        let before = self.jobs.len();
-        // There is no client to respond to.
-        let _ = self.admit(&spec);
-        if let Some(created) = self.jobs.get_mut(before) {
-            created.sent = sent;
-        }
-        for (deferred, at) in self.jobs.iter_mut().filter_map(|job| job.deferred_add.as_mut()) {
-            if Rc::ptr_eq(deferred, &spec) {
-                *at = sent;
-            }
-        }
-        cover("stored add", if self.jobs.len() > before { "follows" } else { "meets another owner" });
-    }
-
-    /// Returns the key's owner, if a deferred add would replace it or its deferred add although those were sent later.
-    fn owner_with_newer_work(&mut self, spec: &Rc<Spec>, sent: Sent) -> Option<Id> {
-        let entry = self.valid(spec.step.queue, spec.step.key?)?;
-        let Entry { owner, owner_id, .. } = self.entries[entry];
-        let defers_newer = self.jobs[owner].deferred_add.as_ref().is_some_and(|(_, other)| *other > sent);
-        if self.jobs[owner].state == State::Active {
-            return defers_newer.then_some(owner_id);
-        }
-        let is_replaced = matches!(self.decide_key(spec, entry), KeyDecision::Replace)
-            && self.has_room(spec, Some(owner)).is_ok()
-            && !self.forms_cycle(std::slice::from_ref(spec));
-        (is_replaced && (defers_newer || self.jobs[owner].sent > sent)).then_some(owner_id)
-    }
 }
 
 /// The decision for an add whose key is held.
-enum KeyDecision {
+pub enum KeyDecision {
     /// Return the owner's ID, with the name of the strategy.
     Respond(Code, &'static str),
     Reject(Code, Rejection),

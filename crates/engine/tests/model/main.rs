@@ -9,6 +9,7 @@ mod adds;
 mod commands;
 mod coverage;
 mod dead;
+mod deferred;
 mod drive;
 mod families;
 mod flow_steps;
