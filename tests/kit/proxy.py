@@ -95,8 +95,12 @@ class Proxy:
                 return re.sub(rb"\b\d{5}\b", lambda port: self.aliases.get(port[0], port[0]), chunk)
             return chunk
 
-        threading.Thread(target=_copy, args=(server, client, response), daemon=True).start()
+        responder = threading.Thread(target=_copy, args=(server, client, response), daemon=True)
+        responder.start()
         _copy(client, server, request)
+        _shut_down(client)
+        # Once the sockets are closed, a new connection can get their descriptors, and a late `recv` would take its bytes.
+        responder.join()
 
 
 class Relay(Proxy):
