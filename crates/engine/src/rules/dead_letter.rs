@@ -99,6 +99,11 @@ impl Engine {
         Reply::DlqStats { queue: name, stats }
     }
 
+    pub fn dead_letter_limit(&self, queue: &str) -> usize {
+        let limit = self.settings_of(queue).and_then(|settings| settings.dlq.max_entries);
+        limit.map_or(self.config.failed_max, |limit| limit as usize)
+    }
+
     /// Returns the effective configuration, with the broker's default filled in for `max_entries`.
     pub(crate) fn dlq_config(&self, config: DlqConfig) -> DlqConfig {
         let of_broker = u32::try_from(self.config.failed_max).unwrap_or(u32::MAX);

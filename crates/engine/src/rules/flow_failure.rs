@@ -5,7 +5,7 @@
 
 use crate::api::effects::Effects;
 use crate::api::event::EventKind;
-use crate::model::ids::Generation;
+use crate::model::ids::{Generation, JobId};
 use crate::model::job::{FailureReason, Job, StoredState};
 use crate::model::job_state::JobState;
 use crate::model::key::FreedBy;
@@ -15,10 +15,39 @@ use crate::rules::finish::FinalFailure;
 use crate::state::Engine;
 use crate::state::flows::FailedChild;
 use crate::time::Timestamp;
+use std::collections::BTreeSet;
 
 const NO_TEXT: &str = "unknown error";
 
+impl Job {
+    /// Returns false for a job that has only reused the ID of the child's parent.
+    fn is_parent_of(&self, child: &JobId) -> bool {
+        self.children_ids().contains(child) || self.depends_on().contains(child)
+    }
+
+    /// Returns false for an active or finished parent, which a child's failure does not affect.
+    pub(super) fn can_wait_for_children(&self) -> bool {
+        matches!(self.state, StoredState::Queued | StoredState::Blocked)
+    }
+}
+
 impl Engine {
+    /// Returns the job, followed by the ancestors that would fail with it.
+    pub fn failure_chain<'a>(&'a self, mut job: &'a Job) -> Vec<&'a Job> {
+        let mut chain = vec![job];
+        let mut seen = BTreeSet::from([job.generation]);
+        while job.policy() == FailurePolicy::Fail
+            && let Some(parent) = job.parent_id().and_then(|id| self.jobs.by_id(id))
+            && parent.is_parent_of(&job.id)
+            && parent.can_wait_for_children()
+            && seen.insert(parent.generation)
+        {
+            chain.push(parent);
+            job = parent;
+        }
+        chain
+    }
+
     /// Queues a job's permanent failure for its parent, unless the client has not linked the parent yet.
     pub(crate) fn report_to_parent(&mut self, job: Generation, error: Option<String>) {
         let job = self.job(job);
@@ -37,10 +66,7 @@ impl Engine {
 
     fn child_failed(&mut self, failed: FailedChild, now: Timestamp, effects: &mut Effects) {
         let FailedChild { id, queue, parent, policy, error } = failed;
-        // Another job may have reused the parent's ID. An active or finished parent does not wait for its children.
-        let is_parent = |job: &&Job| job.children_ids().contains(&id) || job.depends_on().contains(&id);
-        let waits = |job: &&Job| matches!(job.state, StoredState::Queued | StoredState::Blocked);
-        let Some(job) = self.jobs.by_id(&parent).filter(is_parent) else { return };
+        let Some(job) = self.jobs.by_id(&parent).filter(|job| job.is_parent_of(&id)) else { return };
         let fields = [
             ("parentJobId", (&parent).into()),
             ("failedChildId", (&id).into()),
@@ -48,7 +74,10 @@ impl Engine {
             ("error", error.as_deref().unwrap_or(NO_TEXT).into()),
         ];
         effects.notify(now, "flow:failed", fields);
-        let Some(generation) = Some(job).filter(waits).map(|job| job.generation) else { return };
+        if !job.can_wait_for_children() {
+            return;
+        }
+        let generation = job.generation;
         let text = || error.clone().unwrap_or_else(|| NO_TEXT.to_owned());
         match policy {
             FailurePolicy::KeepWaiting => {}

@@ -7,7 +7,7 @@ use crate::model::job_spec::JobSpec;
 use crate::model::settings::QueueSettings;
 use crate::rules::finish::recovery_failure;
 use crate::state::Engine;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 fn fails_parent(spec: &JobSpec) -> bool {
     spec.rare.as_ref().is_some_and(|rare| rare.fail_parent_on_failure)
@@ -21,16 +21,11 @@ impl Engine {
         }
         let spec = &job.add.spec;
         let mut added = BTreeMap::from([(&*spec.queue, 1)]);
-        let mut seen = BTreeSet::new();
-        let mut next = spec.rare.as_ref().and_then(|rare| rare.parent_id.as_ref()).filter(|_| fails_parent(spec));
-        while let Some(parent) = next.and_then(|id| self.jobs.by_id(id))
-            && matches!(parent.state, StoredState::Queued | StoredState::Blocked)
-            && seen.insert(parent.generation)
-        {
-            if !parent.spec.remove_on_fail {
-                *added.entry(&*parent.spec.queue).or_default() += 1;
+        let parent = spec.rare.as_ref().and_then(|rare| self.jobs.by_id(rare.parent_id.as_ref()?));
+        if let Some(parent) = parent.filter(|parent| fails_parent(spec) && parent.can_wait_for_children()) {
+            for ancestor in self.failure_chain(parent).into_iter().filter(|job| !job.spec.remove_on_fail) {
+                *added.entry(&*ancestor.spec.queue).or_default() += 1;
             }
-            next = parent.parent_id().filter(|_| fails_parent(&parent.spec));
         }
         added.into_iter().any(|(queue, jobs)| jobs > self.dead_letter_room(queue))
     }
@@ -56,9 +51,6 @@ impl Engine {
     }
 
     fn dead_letter_room(&self, queue: &str) -> usize {
-        let queue = self.queues.find(queue);
-        let limit = queue.and_then(|queue| queue.settings.dlq.max_entries);
-        let limit = limit.map_or(self.config.failed_max, |limit| limit as usize);
-        limit.saturating_sub(queue.map_or(0, |queue| queue.failed.len()))
+        self.dead_letter_limit(queue).saturating_sub(self.queues.find(queue).map_or(0, |queue| queue.failed.len()))
     }
 }

@@ -11,7 +11,7 @@ use onceover_engine::DeferredLoss;
 use onceover_engine::api::command::Command;
 use onceover_engine::api::reply::Reply;
 use onceover_engine::api::view::{JobOrder, JobsQuery, ScanAction};
-use onceover_engine::model::job::{Job, StoredState};
+use onceover_engine::model::job::Job;
 use onceover_engine::model::job_state::JobState;
 use onceover_views::api::view::ApiError;
 use std::collections::{BTreeMap, HashSet};
@@ -59,11 +59,7 @@ fn deferred_row(core: &CoreView<'_>, job: &Job) -> backend::Job {
 pub fn deleted_by_failure(core: &CoreView<'_>, job: &Job) -> Vec<(backend::Job, Cause)> {
     let mut deleted = Vec::new();
     let mut new_dead_letters: BTreeMap<&str, usize> = BTreeMap::new();
-    let mut seen = HashSet::new();
-    let mut failing = Some(job);
-    while let Some(job) = failing
-        && seen.insert(job.generation)
-    {
+    for job in core.engine.failure_chain(job) {
         if job.spec.remove_on_fail {
             let mut row = describe(core, job);
             // A failure applies the deferred add.
@@ -79,17 +75,9 @@ pub fn deleted_by_failure(core: &CoreView<'_>, job: &Job) -> Vec<(backend::Job, 
                 DeferredLoss::Job(replaced) => (describe(core, replaced), Cause::Replaced),
             });
         }
-        if !job.spec.rare.as_ref().is_some_and(|rare| rare.fail_parent_on_failure) {
-            break;
-        }
-        failing = job.parent_id().and_then(|id| core.engine.job_by_id(id)).filter(|parent| {
-            let is_linked = parent.children_ids().contains(&job.id) || parent.depends_on().contains(&job.id);
-            is_linked && matches!(parent.state, StoredState::Queued | StoredState::Blocked)
-        });
     }
     for (queue, added) in new_dead_letters {
-        let limit = core.engine.settings_of(queue).and_then(|settings| settings.dlq.max_entries);
-        let limit = limit.map_or(core.engine.config().failed_max, |limit| limit as usize);
+        let limit = core.engine.dead_letter_limit(queue);
         let evicted = excess_dead_letters(core, queue, limit.saturating_sub(added));
         deleted.extend(evicted.into_iter().map(|row| (row, Cause::DeadLetterLimit)));
     }
