@@ -38,6 +38,7 @@ def test_an_ignored_group_option_is_no_tie(t):
 def test_a_job_of_a_pro_group_is_tied(t):
     job = t.server.add_in_state("q", "failed", group={"id": "g"})
     t.server.redis("HSET", f"bull:q:{job}", "gid", "g")
+    contains(run(*in_queue(t, "replay", job, "--yes"), code=1).stderr, "BullMQ Pro group")
     contains(run(*in_queue(t, "remove", job, "--yes")).stderr, f"1 job {NOTE}")
     run(*in_queue(t, "replay", "--removed", job, "--yes"), code=3)
 
@@ -52,3 +53,21 @@ def test_a_detached_child_comes_back_without_its_parent(t):
         assert t.server.take("q") == job
         t.server.complete("q", job)
     assert t.server.redis("EXISTS", f"bull:q:{parent}:processed") == 0
+
+
+@on("bullmq", "bull")
+def test_a_job_with_an_ignored_group_option_is_replayed(t):
+    job = t.server.add("q", group={"id": "g"})
+    run(*in_queue(t, "replay", job, "--yes"))
+    assert t.server.take("q") == job
+    contains(t.server.stored_add("q", t.server.take("q"))["opts"], '"group":{"id":"g"}')
+
+
+@on("bullmq")
+def test_a_child_is_replayed_only_once_it_is_detached(t):
+    parent, _ = t.server.add_flow("q")
+    child = t.server.add("q", parent={"id": parent, "queue": "bull:q"})
+    contains(run(*in_queue(t, "replay", child, "--yes"), code=1).stderr, "belongs to a flow")
+    t.server.program.ask("detach", t.server.package, "bull", "q", id=child)
+    run(*in_queue(t, "replay", child, "--yes"))
+    assert (t.server.redis("LLEN", "bull:q:wait"), t.server.redis("SCARD", f"bull:q:{parent}:dependencies")) == (3, 1)

@@ -212,7 +212,9 @@ impl Guarded {
                 ..self.read(self.backend.rebuild_add(job, with_data)).await?
             },
         };
-        self.with_payload_of(OriginalAdd { refusal: refusal.or(original.refusal), ..original }, job, with_data).await
+        // On Redis, an add's options can name a parent, schedule or group that its job does not have.
+        let refusal = if self.system().is_on_redis() { refusal } else { refusal.or(original.refusal) };
+        self.with_payload_of(OriginalAdd { refusal, ..original }, job, with_data).await
     }
 
     /// Takes the job's payload if the add log has only part of it.

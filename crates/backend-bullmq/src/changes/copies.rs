@@ -15,7 +15,7 @@ use crate::transport::servers::Servers;
 use crate::transport::value::{list, number, text};
 use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, Tie, check_size, named_job};
 use onceover_backend::scripted::{loose_flag, loose_number};
-use onceover_backend::{AddRequest, Content, Error, ErrorKind, Job, JobState, QueueName, repair_json};
+use onceover_backend::{AddRequest, Content, Error, ErrorKind, Job, JobState, QueueName, Refusal, repair_json};
 use redis::{Pipeline, Value, cmd};
 use serde_json::Value as Json;
 
@@ -203,7 +203,11 @@ pub async fn read_deferred_add(servers: &Servers, owner: &Job) -> CopyRead {
     load_large(&conn, &hash, &mut record).await?;
     let [name, options, data] = REQUEST_FIELDS.map(|field| record.text(field));
     let add = original(&owner.queue, name.unwrap_or_default(), Some(&key), options.unwrap_or("{}"), data);
-    let tie = add.refusal.map(|_| Tie::Flow);
+    let tie = add.refusal.map(|refusal| match refusal {
+        Refusal::InGroup => Tie::Group,
+        Refusal::Scheduled => Tie::Schedule,
+        _ => Tie::Flow,
+    });
     Ok(Some(JobCopy { tie, version: version_of(&record), ..JobCopy::of_deferred_add(add.request, &key) }))
 }
 

@@ -35,7 +35,7 @@ pub fn original(queue: &QueueName, name: &str, key: Option<&str>, options: &str,
         keep_last: loose_flag(&dedup["keepLastIfActive"]),
         reschedule: loose_flag(&dedup["reschedule"]),
     };
-    // These options remain after a job has been detached from its parent or schedule, and our script does not apply them.
+    // Our script does not apply these options. If the add's job exists, its own links decide instead.
     let refusals = [("group", Refusal::InGroup), ("parent", Refusal::InFlow), ("repeat", Refusal::Scheduled)];
     OriginalAdd {
         request: AddRequest { queue: queue.clone(), job, options: Some(options.to_owned()), ..AddRequest::default() },
