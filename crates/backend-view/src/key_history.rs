@@ -158,8 +158,7 @@ async fn assemble(
         row: cache.add_row(seq, &add, &reused),
         runs: runs.remove(&seq).unwrap_or_default(),
         payload: add.data.as_ref().and_then(RecordedPayload::json),
-        follows: add.client.as_deref() == Some("broker")
-            && add.trace.options.as_ref().is_some_and(|options| options.dedup.keep_last),
+        follows: add.ends_deferral(),
         add,
     });
     let mut record = KeyRecord::new(query.clone(), system, cache.now(), recorded.collect());

@@ -97,7 +97,9 @@ impl Add {
     /// Returns whether this is a deferred add that an Onceover broker has sent again.
     pub fn ends_deferral(&self) -> bool {
         let keeps_last = self.trace.options.as_ref().is_some_and(|options| options.dedup.keep_last);
-        keeps_last && self.client.as_deref() == Some("broker")
+        // A broker before 0.6.0 reports only the sender.
+        keeps_last
+            && self.trace.ends_deferral.unwrap_or(self.client.as_deref() == Some("broker") && self.schedule.is_none())
     }
 
     /// Returns whether this is a late duplicate: it was dropped after its job had started, and no job with its key or ID has

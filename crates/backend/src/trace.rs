@@ -48,6 +48,12 @@ pub struct AddTrace {
     /// Whether a broker has logged the add as part of a flow.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_in_flow: bool,
+    /// Read this with [`Add::ends_deferral`](crate::Add::ends_deferral).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ends_deferral: Option<bool>,
+    /// For such an add, the job that it had waited for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub deferred_behind: Option<String>,
     /// If the add was sent together with a flow: its position in that request, from 1, and the request's number of adds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub batch: Option<(u32, u32)>,

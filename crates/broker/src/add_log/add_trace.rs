@@ -58,7 +58,7 @@ impl AddEntry {
     #[must_use]
     pub fn trace(&self) -> AddTrace {
         let trace = match &self.add {
-            LoggedAdd::Decided(record) => engine_trace(record),
+            LoggedAdd::Decided(record) => engine_trace(record, self.ends_deferral()),
             LoggedAdd::Invalid(_) => AddTrace::default(),
             LoggedAdd::Scripted(add) => scripted_trace(add),
         };
@@ -124,7 +124,7 @@ pub(crate) fn owner_state(owner: &ObservedOwner) -> JobState {
     owner.state.and_then(|state| JobState::parse(state.as_str())).unwrap_or(JobState::Gone)
 }
 
-fn engine_trace(record: &AddRecord) -> AddTrace {
+fn engine_trace(record: &AddRecord, ends_deferral: bool) -> AddTrace {
     let (spec, expiry) =
         (&record.add.spec, |key: &ObservedKey| key.window.end().map_or(Expiry::Never, |end| Expiry::At(end.0)));
     let dedup = Dedup {
@@ -143,6 +143,8 @@ fn engine_trace(record: &AddRecord) -> AddTrace {
         key_before: record.key_before.as_ref().map(expiry),
         key_after: record.key_after.as_ref().map(expiry),
         previous: engine_previous(record).map(Box::new),
+        ends_deferral: spec.dedup.keep_last.then_some(ends_deferral),
+        deferred_behind: record.decision.deferred_behind.as_ref().map(ToString::to_string),
         is_in_flow: record.add.is_in_flow(),
         batch: if record.add.is_in_flow() { record.bulk } else { None },
         ..AddTrace::default()

@@ -203,6 +203,9 @@ pub struct Decision {
     /// For a rejected add, the exact error message that the client received.
     #[serde(rename = "refusal")]
     pub rejection: Option<String>,
+    /// If the engine has sent a deferred add again, the job that the add had waited for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deferred_behind: Option<Box<JobId>>,
     pub facts: AddFacts,
 }
 

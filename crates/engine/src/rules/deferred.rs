@@ -2,7 +2,7 @@
 
 use crate::api::effects::Effects;
 use crate::api::rejection::Rejection;
-use crate::model::ids::Origin;
+use crate::model::ids::{JobId, Origin};
 use crate::model::job::{Job, StoredState};
 use crate::model::job_spec::Add;
 use crate::rules::admit::Source;
@@ -26,6 +26,7 @@ pub enum DeferredLoss<'a> {
 /// A deferred add that has left its job.
 pub(crate) struct DeferredAdd {
     add: Box<Add>,
+    behind: JobId,
     /// See [`Job::deferred_order`].
     order: u64,
 }
@@ -45,20 +46,25 @@ impl Job {
         let order = self.deferred_order();
         let rare = self.extra.rare.as_deref_mut()?;
         rare.deferred_order = None;
-        Some(DeferredAdd { add: rare.deferred_add.take()?, order })
+        Some(DeferredAdd { add: rare.deferred_add.take()?, behind: self.id.clone(), order })
     }
 }
 
 impl Engine {
     /// Applies a deferred add. It keeps its order if it becomes a job or is deferred again.
     pub(crate) fn admit_deferred(&mut self, now: Timestamp, deferred: DeferredAdd, effects: &mut Effects) {
-        let DeferredAdd { mut add, order } = deferred;
+        let DeferredAdd { mut add, behind, order } = deferred;
         self.drop_taken_id(&mut add);
         let source = Source { origin: Origin::Internal, bulk: None, replay_of: None };
         let plan = self.plan_deferred(now, &add, order);
         let action = plan.as_ref().ok().map(|plan| plan.action);
+        let earlier_records = effects.adds.len();
+        let result = self.admit_planned(now, source, *add, plan, effects);
+        if let Some(record) = effects.adds[earlier_records..].last_mut() {
+            record.decision.deferred_behind = Some(Box::new(behind));
+        }
         // There is no client to respond to. A rejection is recorded in the add log.
-        let Ok(added) = self.admit_planned(now, source, *add, plan, effects) else { return };
+        let Ok(added) = result else { return };
         match (action, self.jobs.generation_of(&added.id)) {
             (Some(Action::Create { .. }), Some(job)) => self.job_mut(job).rare_mut().add_order = Some(order),
             (Some(Action::Defer { owner, .. }), _) => self.job_mut(owner).rare_mut().deferred_order = Some(order),

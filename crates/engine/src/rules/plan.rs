@@ -344,6 +344,7 @@ pub(crate) fn blank(code: DecisionCode) -> Decision {
         other_queue: None,
         freed: None,
         rejection: None,
+        deferred_behind: None,
         facts: AddFacts::default(),
     }
 }

@@ -3,7 +3,7 @@
 use crate::adds::row::row;
 use crate::query::core_access::read_core;
 use onceover_backend::{Job, System};
-use onceover_broker::add_log::{AddEntry, AddSource};
+use onceover_broker::add_log::AddEntry;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::job::Job as EngineJob;
@@ -108,6 +108,6 @@ fn recorded_add(entry: &AddEntry) -> Option<RecordedAdd> {
         add: entry.to_add(),
         runs: entry.runs(),
         payload: RecordedPayload::packed(add.data.as_deref().unwrap_or_default(), !entry.is_truncated()),
-        follows: matches!(entry.source, AddSource::Broker) && add.spec.dedup.keep_last,
+        follows: entry.ends_deferral(),
     })
 }

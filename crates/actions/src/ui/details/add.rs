@@ -115,7 +115,11 @@ pub fn is_deferred(add: &Add) -> bool {
 /// jobs can each have a deferred add with one key.
 pub fn follows_deferral(add: &Add, later: &Add) -> bool {
     let age = |add: &Add| add.trace.status.as_ref().map(|status| status.age);
-    let is_other_add = age(add).zip(age(later)).is_some_and(|(own, other)| own != other);
+    let is_other_add = match &later.trace.deferred_behind {
+        Some(job) => add.job.as_ref() != Some(job),
+        // A broker before 0.6.0 does not record the job.
+        None => age(add).zip(age(later)).is_some_and(|(own, other)| own != other),
+    };
     (is_deferred(later) && later.job == add.job) || (later.ends_deferral() && !is_other_add)
 }
 

@@ -100,8 +100,12 @@ impl AddEntry {
     }
 
     /// Returns whether this is a deferred bunqueue add that the broker has sent again.
-    pub(super) fn ends_deferral(&self) -> bool {
-        matches!(self.source, AddSource::Broker) && self.decided().is_some_and(|record| record.add.spec.dedup.keep_last)
+    #[must_use]
+    pub fn ends_deferral(&self) -> bool {
+        let Some(record) = self.decided().filter(|_| matches!(self.source, AddSource::Broker)) else { return false };
+        // Formats before 21 do not record this. The broker's only other adds come from schedules and `repeat`.
+        let recurs = record.add.spec.rare.as_ref().is_some_and(|rare| rare.schedule.is_some() || rare.repeat.is_some());
+        record.decision.deferred_behind.is_some() || (record.add.spec.dedup.keep_last && !recurs)
     }
 
     /// Returns false if a replay could be wrong although the work never ran. A producer sees a rejection, and may have sent the add

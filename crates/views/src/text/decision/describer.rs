@@ -88,17 +88,11 @@ impl<'a> Describer<'a> {
         let rule = self.rule_of_key();
         let key = if rule.is_some() && !self.is_short { "the key".to_owned() } else { self.key() };
         let mut clause = if self.is_logged { self.held(&key) } else { self.holds(&key) };
-        if self.is_logged && !self.is_short && self.has_yielded() {
+        let was_deferred = self.add.record.is_some_and(|record| record.decision.deferred_behind.is_some());
+        if self.is_logged && !self.is_short && was_deferred {
             clause += " This add had been deferred behind an earlier owner, so the current owner's work was kept.";
         }
         phrases::by("Deduplicated", rule.as_deref()).because(clause)
-    }
-
-    /// Returns whether a duplicate's options would have deferred it or replaced the owner. Only a deferred add is dropped despite them.
-    fn has_yielded(&self) -> bool {
-        let (Some(record), Some(state)) = (self.add.record, self.add.owner_state) else { return false };
-        let dedup = &record.add.spec.dedup;
-        dedup.keep_last && (dedup.replace || state == JobState::Active)
     }
 
     fn held(&self, key: &str) -> String {
@@ -187,7 +181,7 @@ impl<'a> Describer<'a> {
                 format!("{owner} is active. This add becomes a job when the active job finishes.")
             }
             _ if self.tense == Tense::Future => {
-                format!("{owner} is active. This add will replace an earlier deferred add and its payload.")
+                format!("{owner} is active. This add will replace the current deferred add and its payload.")
             }
             _ if self.is_short => format!("{owner} {is} active. This add replaced an earlier deferred add."),
             _ => {

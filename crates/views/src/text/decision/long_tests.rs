@@ -248,7 +248,7 @@ fn a_prediction_does_not_use_the_past_tense_for_the_add() {
         ),
         (
             held_key_record(Code::NextUpdated, active, None),
-            "Deferred: job …a1b2c3 is active. This add will replace an earlier deferred add and its payload.",
+            "Deferred: job …a1b2c3 is active. This add will replace the current deferred add and its payload.",
         ),
         (
             held_key_record(Code::RejectedExtend, active, None),
