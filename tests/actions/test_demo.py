@@ -67,3 +67,13 @@ def test_removal_keeps_an_add_that_is_deferred_behind_a_sample_job(broker):
         wire.call("PUSH", queue="sample-docs", data={}, uniqueKey="doc-7", dedup={"replace": True}, tags=["onceover-sample"])
         contains(broker.rpc({"type": "removeDemo"})["message"], "Kept the queue `sample-docs`")
         same((demo(broker), [job["data"] for job in wire.call("GetJobs", queue="sample-docs")["jobs"]]), (None, [{"own": True}]))
+
+
+def test_the_demo_does_not_replace_a_users_job(broker):
+    with broker.connect() as wire:
+        broker.rpc({"type": "startDemo"})
+        job = wire.call("PUSH", queue="sample-search", data={"own": True}, uniqueKey="search-42", dedup={"replace": True}, delay=3_600_000)
+        # The second report follows the last search of the round.
+        until("the searches are over", lambda: any(
+            (add["idText"], add["decision"]) == ("daily-report", "existing.key") for add in rows(broker, "adds")))
+        same(wire.call("GetState", id=job["id"])["state"], "delayed")

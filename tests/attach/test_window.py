@@ -167,7 +167,7 @@ def test_releases_many(window, redis, bullmq):
     same(bullmq.ask("add", "bullmq5", "bull", "at-stray-completed", key="order-42")["created"], False)
     window.click("keys.stuck.release")
     window.see("keys.bulk.groups")
-    window.shows("keys.bulk.dialog", "This action cannot be undone", "allow changes and release")
+    window.shows("keys.bulk.dialog", "The keys cannot be restored", "allow changes and release")
     window.click("keys.bulk.dialog.confirm")
     window.gone("keys.stuck")
     same({queue for queue in STUCK if redis("EXISTS", f"bull:{queue}:de:order-42")}, set())

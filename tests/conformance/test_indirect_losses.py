@@ -120,6 +120,53 @@ def test_a_deferred_add_keeps_the_newer_work_of_another_owner(broker, wire, newe
         contains(str(broker.rpc({"type": "add", "seq": 4})), "later became job")
 
 
+def test_equal_deferred_adds_are_linked_to_their_own_jobs(broker, wire):
+    claims = []
+    for _ in range(2):
+        push(wire, "owner", **DEFERRING)
+        pulled = wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)
+        claims.append({"id": pulled["job"]["id"], "token": pulled["token"]})
+        push(wire, "same", **DEFERRING)
+        wire.call("RemoveJobDeduplicationKey", id=claims[-1]["id"])
+    wire.call("ACK", **claims[0])
+    assert ["later became job" in str(broker.rpc({"type": "add", "seq": seq})) for seq in (2, 4)] == [True, False]
+
+
+@pytest.mark.parametrize("source", ["schedule", "repeat", "deferral"])
+def test_only_a_deferred_add_is_shown_as_one(broker, wire, source):
+    if source == "schedule":
+        wire.call("Cron", name="n", queue="q", data={}, repeatEvery=50, maxLimit=1, **DEFERRING)
+    else:
+        push(wire, "owner", **DEFERRING, **({"repeat": {"every": HOUR}} if source == "repeat" else {}))
+        pulled = wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)
+        if source == "deferral":
+            push(wire, "deferred", **DEFERRING)
+        wire.call("ACK", id=pulled["job"]["id"], token=pulled["token"])
+    until("the broker has added a job", lambda: any(add["client"] == "broker" for add in rows("adds", "--port", broker.port)))
+    events = broker.rpc({"type": "keyHistory", "queue": "q", "key": "k", "jobId": False})["events"]
+    assert any("deferred add became" in event["text"] for event in events) == (source == "deferral")
+
+
+@on("bullmq", "onceover")
+def test_bringing_back_a_deferred_add_warns_of_a_newer_one(t):
+    options = DEFERRING if hasattr(t.server, "wire") else {"deduplication": {"id": "k", "keepLastIfActive": True}}
+    owner = t.server.add_in_state("q", "active", **options)
+    t.server.add("q", **options)
+    assert "older payload" not in run(*in_queue(t, "replay", owner, "--data", '{"v":"newer"}', "--yes")).stderr
+    contains(run(*in_queue(t, "replay", "--removed", "deferred:k", "--yes")).stderr, "older payload")
+    assert copies(t.address)[0]["data"] == {"v": "newer"}
+
+
+@on("bunqueue", "onceover")
+def test_bringing_back_warns_of_each_job_that_would_expire(t):
+    for ttl in (3 * HOUR, HOUR, HOUR):
+        push(t.server.wire, "delayed", delay=2 * HOUR, ttl=ttl)
+    run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes"))
+    output = run(*in_queue(t, "replay", "--change", copies(t.address)[0]["saved"]["change"], "--yes")).stderr
+    [warning] = [line for line in output.splitlines() if "shorter than its `delay`" in line]
+    contains(warning, "2 jobs")
+
+
 def test_the_newest_deferred_add_runs_in_whichever_order_the_owners_finish(wire):
     options = {"uniqueKey": "k", "dedup": {"keepLastIfActive": True, "replace": True}}
     for order, is_held in itertools.product(itertools.permutations(range(3)), (False, True)):
@@ -229,9 +276,14 @@ def test_a_move_keeps_the_dead_letters_of_its_server(t, wire, config, failed, is
     jobs = [t.server.add_in_state("q", "failed") for _ in range(failed)]
     wire.call("SetDlqConfig", queue="q", config=config)
     push(wire, "local")
-    assert ("could delete dead letters" not in move(t.host, t.address)) == is_copied
+    output = move(t.host, t.address)
+    assert ("could delete dead letters" not in output) == is_copied
     assert (config.items() <= t.server.wire.call("GetDlqConfig", queue="q")["config"].items()) == is_copied
     assert [t.server.state("q", job) for job in jobs] == ["failed"] * failed
+    if not is_copied:
+        advised, _ = json.JSONDecoder().raw_decode(output.split("with the config ")[1])
+        t.server.wire.call("SetDlqConfig", queue="q", config=advised)
+        assert config.items() <= t.server.wire.call("GetDlqConfig", queue="q")["config"].items()
 
 
 @on("bullmq")

@@ -39,6 +39,17 @@ def test_a_removal(t, form):
     assert (t.server.state("q", job), copies(t.address)) == (None, [])
 
 
+@on("bullmq", "bunqueue")
+def test_a_retry_has_promised_no_copy(t, form):
+    job = t.server.add_in_state("q", "failed")
+    t.connect(allow_changes=True)
+    retry = {"action": "retry", "jobs": {"by": "ids", "ids": [f"q/{job}"]}}
+    plan = t.rpc("jobsPreview", **retry)["plan"]
+    turn_saving_off(t, form)
+    t.change("bulkJobs", **retry, plan=plan)
+    assert t.server.state("q", job) == "waiting"
+
+
 @on("bullmq")
 def test_the_release_of_a_key_with_a_deferred_add(t, form):
     def preview(text):

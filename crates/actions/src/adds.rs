@@ -4,10 +4,10 @@ use crate::saved::text::forecast;
 use crate::why::recent_adds;
 use crate::{ActionError, queue_name};
 use onceover_backend::saved::is_saving;
-use onceover_backend::status::{NewerWork, StatusList, StatusReport};
+use onceover_backend::status::{AddStatus, NewerWork, StatusList, StatusReport};
 use onceover_backend::{
-    Add, AddEdits, AddJob, AddResult, AddTarget, Backend, Capability, Caveat, Consequence, Decision, Error, ErrorKind,
-    Guarded, Job, Loss, NewJob, OriginalAdd, Plan, Prediction, QueueName, Refusal,
+    Add, AddEdits, AddJob, AddRequest, AddResult, AddTarget, Backend, Capability, Caveat, Consequence, Decision, Error,
+    ErrorKind, Guarded, Job, Loss, NewJob, OriginalAdd, Plan, Prediction, QueueName, Refusal,
 };
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::time::Millis;
@@ -38,7 +38,7 @@ impl AddReport {
                 Some(describe_owner(id))
             }
             (Loss::DeferredAdd(_), _) if result.overwrote_deferred_add => {
-                Some(" The earlier deferred add was overwritten.".to_owned())
+                Some(" The existing deferred add was overwritten.".to_owned())
             }
             (Loss::FinishedJob(_, state, _), Decision::Created | Decision::Replaced) => {
                 Some(format!(" The {} job with that ID was deleted.", state.as_str()))
@@ -167,8 +167,13 @@ impl Warnings {
         let status =
             if plan.has_new_payload { StatusReport::default() } else { original_status(backend, plan).await? };
         let deletes_work = plan.prediction.deletes_unfinished_work();
+        let overwrites_add = plan.prediction.losses.iter().any(|loss| matches!(loss, Loss::DeferredAdd(_)));
+        let has_old_payload = is_replay && !plan.has_new_payload && plan.request.schedule.is_none();
+        // An add log can miss a newer payload, because an edited replay has the age of its original.
+        let may_overwrite_newer = overwrites_add && has_old_payload && status.status != AddStatus::Pending;
         let older = match (&status.newer, newer_owner(plan).filter(|_| !plan.has_new_payload)) {
             (Some(newer), _) => Some(older_payload_warning(newer, deletes_work)),
+            (None, _) if may_overwrite_newer => Some(MAY_OVERWRITE_NEWER.to_owned()),
             // That job may itself have been brought back, with an earlier payload.
             (None, Some(NewerWork { job: Some(job), .. })) if deletes_work => Some(format!(
                 "Job {} was added later, so this may replace a newer payload with an older payload.",
@@ -198,10 +203,13 @@ impl Warnings {
     }
 }
 
+const MAY_OVERWRITE_NEWER: &str =
+    "The current deferred add may have been sent later, so this may replace a newer payload with an older payload.";
+
 const EXPIRES_AT_ONCE: &str = "The job's `ttl` counts from its `timestamp` and has expired, so the server will delete the job instead of \
     running it. Add a job without `timestamp` instead.";
 
-const EXPIRES_WHILE_DELAYED: &str = "The job's `ttl` is shorter than its `delay`, so the server will delete the job instead of running it. \
+pub(crate) const EXPIRES_WHILE_DELAYED: &str = "The job's `ttl` is shorter than its `delay`, so the server will delete the job instead of running it. \
     Add a job with a longer `ttl` instead.";
 
 /// Says why the `ttl` of a new bunqueue job would expire before the job can start.
@@ -209,14 +217,24 @@ pub(crate) async fn expiry_warning(backend: &Guarded, plan: &AddJob) -> Result<O
     if backend.system().is_on_redis() || plan.prediction.decision.outcome() != Outcome::Created {
         return Ok(None);
     }
-    let options: serde_json::Value =
-        plan.request.options.as_deref().and_then(|text| text.parse().ok()).unwrap_or_default();
-    let Some(ttl) = options["ttl"].as_f64() else { return Ok(None) };
-    if options["delay"].as_f64().is_some_and(|delay| delay > ttl) {
+    if expires_while_delayed(backend, &plan.request) {
         return Ok(Some(EXPIRES_WHILE_DELAYED));
     }
-    let Some(start) = options["timestamp"].as_f64() else { return Ok(None) };
+    let options = parsed_options(&plan.request);
+    let (Some(start), Some(ttl)) = (options["timestamp"].as_f64(), options["ttl"].as_f64()) else { return Ok(None) };
     Ok((start + ttl < backend.now().await? as f64).then_some(EXPIRES_AT_ONCE))
+}
+
+pub(crate) fn expires_while_delayed(backend: &Guarded, request: &AddRequest) -> bool {
+    if backend.system().is_on_redis() {
+        return false;
+    }
+    let options = parsed_options(request);
+    options["delay"].as_f64().zip(options["ttl"].as_f64()).is_some_and(|(delay, ttl)| delay > ttl)
+}
+
+fn parsed_options(request: &AddRequest) -> serde_json::Value {
+    request.options.as_deref().and_then(|text| text.parse().ok()).unwrap_or_default()
 }
 
 /// Returns the status of the add that a plan replays. A broker is asked again, because a form can stay open for long.

@@ -2,7 +2,7 @@
 <script lang="ts">
   import type { FlowJob } from '../bindings/FlowJob';
   import { visible } from '../lib/format';
-  import { STATES } from '../lib/words';
+  import { CHIPS, STATES } from '../lib/words';
   import Ident from './Ident.svelte';
   import QueueName from './QueueName.svelte';
   import SampleList from './SampleList.svelte';
@@ -16,7 +16,8 @@
     {#snippet row(job)}
       <Ident text={job.id} id /> <span class="t2 cut"><QueueName id={job.queue} /></span>
       <span class="cut">{visible(job.name)}</span>
-      <WordMark word={STATES[job.state]} />
+      <!-- The copy of a deferred add has the ID `deferred:KEY`, and no state. -->
+      <WordMark word={job.state === 'gone' && job.id.includes('deferred:') ? CHIPS.held : STATES[job.state]} />
     {/snippet}
   </SampleList>
 {/if}

@@ -77,7 +77,7 @@
     {:else if shown}
       {@const { job, note } = shown}
       <p><Ident text={job.name} max={40} strong /> in queue <Ident text={queueText(job.queue)} max={40} strong /></p>
-      <p>{describe(job)} <CopiesNote note={shown.copies} /></p>
+      <p>{describe(job)} <CopiesNote note={change === 'fail' ? undefined : shown.copies} /></p>
       {#if change === 'remove'}
         {#if job.key?.held}<p>The key <Ident text={job.key.key} max={40} /> will be released.</p>{/if}
         {#if keyRow?.kind === 'jobId'}<p>The next add with this ID creates a new job.</p>{/if}
@@ -85,6 +85,8 @@
       {/if}
       {#if warning}<p class="warn" data-testid="{testid}.warning">{warning}</p>{/if}
       {#if note}<p class="warn" data-testid="{testid}.note"><Sentence text={note} /></p>{/if}
+      <!-- A failure saves the jobs that its note names. -->
+      {#if change === 'fail' && shown.copies}<p><CopiesNote note={shown.copies} /></p>{/if}
     {/if}
   </div>
 </ConfirmDialog>

@@ -109,7 +109,7 @@
       {/snippet}
     </SampleList>
     <p class="t3">
-      {seen.undoable ? 'You can undo the release within 10 seconds.' : 'This action cannot be undone.'}
+      {seen.undoable ? 'You can undo the release within 10 seconds.' : 'The keys cannot be restored.'}
       No jobs will be removed, so job IDs stay in use.
       <button class="link" type="button" data-testid="keys.bulk.copy" onclick={copyKeys}>Copy the keys</button>
     </p>

@@ -134,7 +134,7 @@
       {/if}
       <p>
         The key belongs to queue <code>{queueText(preview.queue)}</code>.
-        {seen.undoable && !replay ? 'You can undo the release within 10 seconds.' : 'This cannot be undone.'}
+        {seen.undoable && !replay ? 'You can undo the release within 10 seconds.' : 'The key cannot be restored.'}
       </p>
     {/if}
   </div>

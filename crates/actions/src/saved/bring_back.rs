@@ -215,6 +215,9 @@ impl BringBack {
         if can_be_duplicate {
             self.warnings.add(KEY_WAS_FREE, saved, KEY_WAS_FREE);
         }
+        if adds::expires_while_delayed(backend, &request) {
+            self.warnings.add("ttl", saved, adds::EXPIRES_WHILE_DELAYED);
+        }
         if let Some(repetition) = repetition {
             self.warnings.add(repetition.name(), saved, repetition.reason + " Its work may run twice.");
         } else if let Some(seq) = step.logged_replay {
@@ -279,13 +282,13 @@ impl BringBack {
         self.prediction.get_or_insert_with(|| predicted_sentences(&plan.prediction));
         // The search for a twin reads the queue, so only the first job gets one.
         if self.steps.is_empty() || !plan.prediction.losses.is_empty() {
-            let warnings = Warnings::read(backend, plan, true).await?.all();
+            let mut warnings = Warnings::read(backend, plan, true).await?.all();
+            // Every job is checked for this, even one that needs no plan.
+            warnings.retain(|warning| warning != adds::EXPIRES_WHILE_DELAYED);
             if !warnings.is_empty() {
-                self.warnings.add(
-                    if plan.prediction.losses.is_empty() { "twin" } else { "loss" },
-                    saved,
-                    warnings.join(" "),
-                );
+                // Replacing a job and overwriting a deferred add need different sentences.
+                let kind = if plan.prediction.losses.is_empty() { "twin" } else { plan.prediction.decision.as_str() };
+                self.warnings.add(kind, saved, warnings.join(" "));
             }
         }
         Ok(true)

@@ -70,7 +70,7 @@ impl Repetition {
     pub fn with_advice(&self, is_single: bool) -> String {
         let advice = match self.kind {
             Kind::Sent => {
-                "If it is not in the queue and has not run, bring back only that job (`--removed ID --again`)."
+                "If it is not in the queue and has not run, bring back only that job (`onceoverd replay` with `--removed ID --again`)."
             }
             Kind::Ambiguous => "If it is a different job, use `onceoverd replay` with `--again`.",
             Kind::Missing => {
@@ -78,7 +78,9 @@ impl Repetition {
                  instead, use `onceoverd replay` with `--again`, which also repeats any such job that has run."
             }
             _ if is_single => "To add it a second time, use `onceoverd replay` with `--again`.",
-            Kind::Original | Kind::Replayed => "To add it anyway, bring back only that job (`--removed ID --again`).",
+            Kind::Original | Kind::Replayed => {
+                "To add it anyway, bring back only that job (`onceoverd replay` with `--removed ID --again`)."
+            }
             Kind::BroughtBack => return self.reason.clone(),
         };
         format!("{} {advice}", self.reason)

@@ -34,7 +34,9 @@ pub async fn forecast(backend: &Guarded, plan: &dyn Deletions) -> Option<CopiesN
     }
     if forecast.tied > 0 {
         let jobs = plural(forecast.tied, "job");
-        sentences.push(format!("{jobs} of a flow, schedule or group cannot be brought back."));
+        sentences.push(format!(
+            "{jobs} of a flow, schedule or group cannot be brought back from a copy, which can only be read."
+        ));
     }
     if forecast.completed > 0 {
         sentences.push("Completed jobs are not saved.".to_owned());

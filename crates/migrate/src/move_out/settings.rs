@@ -118,7 +118,9 @@ impl Setting {
                 remote if remote == *default && at_risk == 0 => Ok(true),
                 remote if remote == *default => Err((
                     Problem::SettingDeletesJobs,
-                    format!("dead letters on the server: {at_risk}; to apply it anyway, send SetDlqConfig there"),
+                    format!(
+                        "dead letters on the server: {at_risk}; to apply it anyway, send SetDlqConfig there with the config {local}"
+                    ),
                 )),
                 remote => Err((Problem::SettingDiffers, format!("the server has {remote}"))),
             },

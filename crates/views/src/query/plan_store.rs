@@ -31,6 +31,10 @@ pub enum Subject {
 }
 
 impl Subject {
+    fn can_save_copies(&self) -> bool {
+        !matches!(self, Subject::Jobs(Action::Retry | Action::Promote | Action::Return, _) | Subject::Erasure { .. })
+    }
+
     pub fn job(action: Action, id: &str) -> Subject {
         Subject::Jobs(action, JobSelection::Ids { ids: vec![id.to_owned()] })
     }
@@ -100,7 +104,7 @@ impl<T> PlanStore<T> {
         let message = "Nothing was changed, because the preview has expired or was already confirmed. Open it again.";
         let expired = || ApiError::new(ApiErrorCode::Refused, message);
         let stored = index.and_then(|index| plans.remove(index)).ok_or_else(expired)?;
-        check_still_saving(stored.was_saving)?;
+        check_still_saving(stored.was_saving && subject.can_save_copies())?;
         Ok(Some(stored.plan))
     }
 }
