@@ -73,6 +73,7 @@ pub fn decision(code: DecisionCode) -> Decision {
         other_queue: None,
         freed: None,
         rejection: None,
+        deferred_behind: None,
         facts: AddFacts::default(),
     }
 }

@@ -20,6 +20,7 @@ fn decided(queue: &str, key: Option<&str>, data_bytes: usize) -> LoggedAdd {
         other_queue: None,
         freed: None,
         rejection: None,
+        deferred_behind: None,
         facts: AddFacts::default(),
     };
     LoggedAdd::Decided(Box::new(AddRecord {

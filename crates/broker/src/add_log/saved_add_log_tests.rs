@@ -52,6 +52,7 @@ fn full(data_bytes: usize) -> LoggedAdd {
                 would_expire_at: None,
             })),
             rejection: Some("no".to_owned()),
+            deferred_behind: None,
             facts: AddFacts { data_differs: true, ..AddFacts::default() },
         },
         key_before: Some(key.clone()),
