@@ -193,3 +193,13 @@ def test_health(onceover_server):
         for flags in (["--port", closed], ["--ui-port", closed], ["--data", folder], ["--port", reserve_port(), "--ui-port", http]):
             done = run("health", *flags, HTTP_PORT=http, TCP_PORT=str(onceover_server.port))
             same((flags, done.returncode, done.stdout), (flags, 1, ""))
+
+
+def test_a_narrow_list_shows_that_a_job_was_brought_back(broker):
+    queue = ("--port", broker.port, "--queue", "order-confirmations")
+    with broker.connect() as wire:
+        job = wire.call("PUSH", queue=queue[-1], name="send-confirmation", data={})["id"]
+    for change in (("remove", job), ("replay", "--removed", job)):
+        same(run(*change, *queue, "--yes", **broker.activity_env).returncode, 0)
+    contains(Terminal("jobs", "--removed", *queue, **broker.activity_env).finish(), "brought back")
+    contains(run("jobs", "--removed", *queue, **broker.activity_env).stdout, "removed, brought back")

@@ -1,6 +1,7 @@
 //! `onceoverd jobs`: lists jobs, or shows one job in detail.
 
-use crate::adds::{table_time, time};
+use crate::adds::time;
+use crate::job_row::{cells, state_label};
 use crate::search::JobMatcher;
 use crate::{CHANGED, note};
 use onceover_actions::jobs::not_found;
@@ -11,7 +12,7 @@ use onceover_backend::record::{PayloadEdit, Run};
 use onceover_backend::saved::CopyFacts;
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
 use onceover_connect::{AllQueues, NamedQueue, ServerUrl};
-use onceover_terminal::{self as terminal, Style, Text};
+use onceover_terminal as terminal;
 use onceover_views::rows::job::is_job_filter;
 use onceover_views::text::content::text_or_size;
 use onceover_views::text::queue::GONE_JOB;
@@ -26,8 +27,6 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::sync::Arc;
 
-/// The number of characters of a payload or error in a table row.
-const SUMMARY_CHARS_MAX: usize = 80;
 const RUN_PAYLOAD_BYTES_MAX: usize = 1_000;
 /// Bytes of data or an error that are shown before a confirmation prompt.
 pub const PROMPT_BYTES_MAX: usize = 1_000;
@@ -360,35 +359,6 @@ fn not_loaded(job: &Job, detail: Option<&JobDetail>) -> BTreeMap<&'static str, O
     sizes
 }
 
-fn cells(job: &Job) -> [Text; 6] {
-    let summary = text_or_size(error_or_data(job));
-    let summary = match summary.char_indices().nth(SUMMARY_CHARS_MAX) {
-        Some((end, _)) => format!("{}…", &summary[..end]),
-        None => summary.into_owned(),
-    };
-    let queue = job.queue.to_string();
-    let time = job.removed_at.or(job.added_at).map(table_time).unwrap_or_default();
-    let state = Text::styled(state_style(job.state), state_label(job));
-    [Text::from(&job.id), queue.into(), Text::from(&job.name), state, Text::styled(Style::Dim, time), summary.into()]
-}
-
-pub fn state_label(job: &Job) -> String {
-    let mut label = match (job.removed_at, job.state) {
-        (None, state) => state.as_str().to_owned(),
-        (Some(_), JobState::Gone) => "removed".to_owned(),
-        (Some(_), state) => format!("{state}, removed"),
-    };
-    if let Some(saved) = &job.links.saved {
-        let remarks = [
-            (!saved.is_confirmed, ", unconfirmed"),
-            (!saved.is_same_server, ", server unverified"),
-            (saved.brought_back_as.is_some(), ", brought back"),
-        ];
-        label.extend(remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, remark)| remark));
-    }
-    label
-}
-
 fn edit_lines(detail: &JobDetail) -> Vec<String> {
     detail.edits.iter().map(|edit| format!("{}  {}", time(edit.at), edit_text(edit).replace('`', ""))).collect()
 }
@@ -409,16 +379,6 @@ fn run_lines(detail: &JobDetail) -> Vec<String> {
         );
     }
     lines
-}
-
-fn state_style(state: JobState) -> Style {
-    match state {
-        JobState::Failed => Style::Bad,
-        JobState::Completed => Style::Good,
-        JobState::Active => Style::Accent,
-        JobState::Delayed => Style::Warning,
-        _ => Style::Plain,
-    }
 }
 
 /// Returns a job's error if it has one, otherwise its data.

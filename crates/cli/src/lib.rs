@@ -9,6 +9,7 @@ mod change;
 mod check;
 mod control;
 mod generate;
+mod job_row;
 mod jobs;
 mod keys;
 mod listing;

@@ -206,7 +206,7 @@ pub fn job(job: &Job) -> String {
         "{} {} ({}) in {queue}, added {added}{size}{error}",
         visible(&job.id),
         visible(&job.name),
-        crate::jobs::state_label(job)
+        crate::job_row::state_label(job)
     )
 }
 
