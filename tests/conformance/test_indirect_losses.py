@@ -147,6 +147,26 @@ def test_only_a_deferred_add_is_shown_as_one(broker, wire, source):
     assert any("deferred add became" in event["text"] for event in events) == (source == "deferral")
 
 
+def test_the_deferred_add_of_a_schedule_has_the_status_of_its_job(broker, wire):
+    def deferred():
+        return [add["status"] for add in rows("adds", "--port", broker.port) if add["decision"] == "next.held"]
+
+    push(wire, "owner", **DEFERRING)
+    owner = wire.call("PULL", queue="q")["job"]["id"]
+    wire.call("Cron", name="n", queue="q", data={}, repeatEvery=50, maxLimit=1, **DEFERRING)
+    assert until("the run is deferred", deferred) == ["pending"]
+    wire.call("ACK", id=owner)
+    wire.call("ACK", id=wire.call("PULL", queue="q")["job"]["id"])
+    assert deferred() == ["completed"]
+
+
+def test_a_replay_does_not_claim_to_replace_an_active_job(broker, wire):
+    wire.call("Cancel", id=push(wire, "old", **DEFERRING))
+    start_with_deferred_add(wire, "newest")
+    warning = run("replay", "--port", broker.port, "--queue", "q", "--add", 1, "--yes").stderr
+    assert "deferred add may have been sent later" in warning and "newer one of job" not in warning
+
+
 @on("bullmq", "onceover")
 def test_bringing_back_a_deferred_add_warns_of_a_newer_one(t):
     options = DEFERRING if hasattr(t.server, "wire") else {"deduplication": {"id": "k", "keepLastIfActive": True}}
@@ -164,7 +184,9 @@ def test_bringing_back_warns_of_each_job_that_would_expire(t):
     run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes"))
     output = run(*in_queue(t, "replay", "--change", copies(t.address)[0]["saved"]["change"], "--yes")).stderr
     [warning] = [line for line in output.splitlines() if "shorter than its `delay`" in line]
-    contains(warning, "2 jobs")
+    contains(warning, "2 jobs", "promote")
+    run(*in_queue(t, "promote", "--all", "--yes"))
+    assert len({t.server.take("q") for _ in range(3)}) == 3
 
 
 def test_the_newest_deferred_add_runs_in_whichever_order_the_owners_finish(wire):

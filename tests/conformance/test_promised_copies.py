@@ -54,7 +54,7 @@ def test_a_retry_has_promised_no_copy(t, form):
 def test_the_release_of_a_key_with_a_deferred_add(t, form):
     def preview(text):
         one = t.rpc("releasePreview", queue="q", key="k")
-        assert one["text"].count(text) == 1
+        assert one["text"].count(text) == 1 and one["risky"]
         return {name: one[name] for name in ("queue", "key", "ownerId", "generation", "wasSaving")}
 
     owner = t.server.add_in_state("q", "active", **DEFERRING)

@@ -26,6 +26,15 @@ def test_an_ignored_repeat_option_is_no_tie(t):
     assert (NOTE in output, len(undo(output))) == (False, 1)
 
 
+@on("bullmq")
+def test_a_repeat_option_starts_no_series_without_notice(t):
+    job = t.server.add("q", repeat={"every": 1_000_000}, group={"id": "g"})
+    run(*in_queue(t, "replay", job, "--yes"), code=1)
+    for removed, warns in ((job, True), (t.server.add("q"), False)):
+        run(*in_queue(t, "remove", removed, "--yes"))
+        assert ("new series" in run(*in_queue(t, "replay", "--removed", removed, "--yes")).stderr) == warns
+
+
 @on("bullmq", "bull")
 def test_an_ignored_group_option_is_no_tie(t):
     job = t.server.add("q", group={"id": "g"})

@@ -12,6 +12,7 @@ use onceover_backend::{
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::time::Millis;
 use onceover_views::text::decision::{add_result_sentence, predicted_sentences};
+use onceover_views::text::plan::joined;
 use onceover_views::text::status::{older_payload_warning, redundant_replay_note};
 use onceover_views::text::words::{code, exact_duration, visible, visible_sentence};
 use serde::de::IgnoredAny;
@@ -37,7 +38,8 @@ impl AddReport {
             (Loss::Owner(id) | Loss::OwnerUnderRule(id), Decision::Replaced) if result.replaced.is_none() => {
                 Some(describe_owner(id))
             }
-            (Loss::DeferredAdd(_), _) if result.overwrote_deferred_add => {
+            // The add log's explanation already says this.
+            (Loss::DeferredAdd(_), _) if result.overwrote_deferred_add && result.logged.is_none() => {
                 Some(" The existing deferred add was overwritten.".to_owned())
             }
             (Loss::FinishedJob(_, state, _), Decision::Created | Decision::Replaced) => {
@@ -166,21 +168,7 @@ impl Warnings {
         // The status and the age of the original add say nothing about a new payload.
         let status =
             if plan.has_new_payload { StatusReport::default() } else { original_status(backend, plan).await? };
-        let deletes_work = plan.prediction.deletes_unfinished_work();
-        let overwrites_add = plan.prediction.losses.iter().any(|loss| matches!(loss, Loss::DeferredAdd(_)));
-        let has_old_payload = is_replay && !plan.has_new_payload && plan.request.schedule.is_none();
-        // An add log can miss a newer payload, because an edited replay has the age of its original.
-        let may_overwrite_newer = overwrites_add && has_old_payload && status.status != AddStatus::Pending;
-        let older = match (&status.newer, newer_owner(plan).filter(|_| !plan.has_new_payload)) {
-            (Some(newer), _) => Some(older_payload_warning(newer, deletes_work)),
-            (None, _) if may_overwrite_newer => Some(MAY_OVERWRITE_NEWER.to_owned()),
-            // That job may itself have been brought back, with an earlier payload.
-            (None, Some(NewerWork { job: Some(job), .. })) if deletes_work => Some(format!(
-                "Job {} was added later, so this may replace a newer payload with an older payload.",
-                code(&job)
-            )),
-            (None, newer) => newer.map(|newer| older_payload_warning(&newer, deletes_work)),
-        };
+        let older = older_warning(plan, &status, is_replay);
         let redundant = redundant_replay_note(&status).filter(|_| decision.outcome() == Outcome::Created);
         let mut warnings = Warnings { losses, older, redundant, twin: None, note: None };
         let is_beside_owner = matches!(decision, DecisionCode::Replaced | DecisionCode::Moved);
@@ -206,11 +194,31 @@ impl Warnings {
 const MAY_OVERWRITE_NEWER: &str =
     "The current deferred add may have been sent later, so this may replace a newer payload with an older payload.";
 
+fn older_warning(plan: &AddJob, status: &StatusReport, is_replay: bool) -> Option<String> {
+    if !is_replay || plan.has_new_payload || plan.request.schedule.is_some() {
+        return None;
+    }
+    let warning = match (&status.newer, newer_owner(plan)) {
+        (Some(newer), _) => Some(older_payload_warning(newer, plan.prediction.deletes_work_of(newer.job.as_deref()))),
+        // That job may itself have been brought back, with an earlier payload.
+        (None, Some(NewerWork { job: Some(job), .. })) if plan.prediction.deletes_work_of(Some(&job)) => Some(format!(
+            "Job {} was added later, so this may replace a newer payload with an older payload.",
+            code(&job)
+        )),
+        (None, newer) => newer.map(|newer| older_payload_warning(&newer, false)),
+    };
+    // An add log names only the first newer work, and gives an edited replay the age of its original.
+    let names_deferred_add = status.newer.as_ref().is_some_and(|newer| newer.job.is_none());
+    let is_deferred_itself = status.status == AddStatus::Pending && status.job.is_none();
+    let may_overwrite_newer = plan.prediction.deletes_work_of(None) && !names_deferred_add && !is_deferred_itself;
+    joined(warning.into_iter().chain(may_overwrite_newer.then(|| MAY_OVERWRITE_NEWER.to_owned())))
+}
+
 const EXPIRES_AT_ONCE: &str = "The job's `ttl` counts from its `timestamp` and has expired, so the server will delete the job instead of \
     running it. Add a job without `timestamp` instead.";
 
 pub(crate) const EXPIRES_WHILE_DELAYED: &str = "The job's `ttl` is shorter than its `delay`, so the server will delete the job instead of running it. \
-    Add a job with a longer `ttl` instead.";
+    To run it, add it from your program with a longer `ttl`, or promote the new job before it expires.";
 
 /// Says why the `ttl` of a new bunqueue job would expire before the job can start.
 pub(crate) async fn expiry_warning(backend: &Guarded, plan: &AddJob) -> Result<Option<&'static str>, Error> {
@@ -231,6 +239,12 @@ pub(crate) fn expires_while_delayed(backend: &Guarded, request: &AddRequest) -> 
     }
     let options = parsed_options(request);
     options["delay"].as_f64().zip(options["ttl"].as_f64()).is_some_and(|(delay, ttl)| delay > ttl)
+}
+
+/// Warns about the `repeat` option of a BullMQ job that belongs to no schedule, as after `addBulk`.
+pub(crate) fn repeat_warning(request: &AddRequest) -> Option<&'static str> {
+    let warning = "The job has the `repeat` option, so a BullMQ 5 worker that takes it can start a new series of runs.";
+    (request.is_bullmq && parsed_options(request)["repeat"].is_object()).then_some(warning)
 }
 
 fn parsed_options(request: &AddRequest) -> serde_json::Value {

@@ -89,6 +89,15 @@ impl Prediction {
         self.losses.iter().any(|loss| matches!(loss, Loss::Owner(_) | Loss::OwnerUnderRule(_) | Loss::DeferredAdd(_)))
     }
 
+    /// Returns whether the add replaces this job, or for `None` a deferred add.
+    pub fn deletes_work_of(&self, job: Option<&str>) -> bool {
+        self.losses.iter().any(|loss| match loss {
+            Loss::Owner(id) | Loss::OwnerUnderRule(id) => job == Some(id),
+            Loss::DeferredAdd(_) => job.is_none(),
+            Loss::FinishedJob(..) | Loss::KeyTtl => false,
+        })
+    }
+
     /// Identifies each loss together with the creation time of its job, because another job can take the same ID.
     pub fn loss_versions(&self) -> Vec<String> {
         let owner_added_at = self.held.as_ref().and_then(|key| key.owner.as_ref()?.added_at);

@@ -212,8 +212,9 @@ impl Guarded {
                 ..self.read(self.backend.rebuild_add(job, with_data)).await?
             },
         };
-        // On Redis, an add's options can name a parent, schedule or group that its job does not have.
-        let refusal = if self.system().is_on_redis() { refusal } else { refusal.or(original.refusal) };
+        // On Redis, an add's options can name a parent or group that its job does not have. But a BullMQ 5 worker applies `repeat`.
+        let by_options = original.refusal.filter(|found| !self.system().is_on_redis() || *found == Refusal::Scheduled);
+        let refusal = refusal.or(by_options);
         self.with_payload_of(OriginalAdd { refusal, ..original }, job, with_data).await
     }
 

@@ -19,7 +19,7 @@ wasSaving?: boolean, generation: number,
  */
 text: string, 
 /**
- * Whether two jobs could run concurrently. If so, the UI focuses Cancel.
+ * Whether two jobs could run concurrently, or a deferred add is deleted. If so, the UI focuses Cancel.
  */
 risky: boolean, allowed: boolean, 
 /**

@@ -126,6 +126,8 @@
   {/if}
   {#if job}
     {@const row = job.row}
+    <!-- An edit does not help a failed job that cannot be retried. -->
+    {@const rerun = row.state === 'failed' ? ['replay', 'edit'] : ['edit', 'replay']}
     {@const error = blocker?.error ?? (row.state === 'completed' || row.state === 'active' ? undefined : job.errors[0])}
     <div class:past={!live.connected}>
       {#if !detail.gone}
@@ -147,9 +149,7 @@
         <DrawerActions
           testid="jobs"
           actions={[RETRY_CHILD, ...JOB_ACTIONS]}
-          prefer={isEditing
-            ? []
-            : ['retryChild', 'retry', 'promote', 'return', 'edit', 'replay', 'replayFlow', 'bringBack']}
+          prefer={isEditing ? [] : ['retryChild', 'retry', 'promote', 'return', ...rerun, 'replayFlow', 'bringBack']}
           {row}
           can={job.can}
           isHighlighted={row.state === 'active' ? hasLostWorker(row) : !!blocker?.id || !QUEUED.includes(row.state)}

@@ -33,7 +33,8 @@ const NEW_NODE: &str = "Redis may have had a failover since the removal.";
 const MAY_BE_ROLLED_BACK: &str =
     "If the server has lost recent writes, the job may have returned to its queue, and its work may run twice.";
 const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free, or remove the other job first.";
-const SAME_KEY: &str = "The copy is kept. Bring it back on its own (`--removed ID`) once the key is free.";
+const SAME_KEY: &str =
+    "The copy is kept. Bring it back on its own once the key is free: on the Removed tab, or with `--removed ID`.";
 
 /// The plan to bring back the selected copies.
 #[derive(Default)]
@@ -215,8 +216,9 @@ impl BringBack {
         if can_be_duplicate {
             self.warnings.add(KEY_WAS_FREE, saved, KEY_WAS_FREE);
         }
-        if adds::expires_while_delayed(backend, &request) {
-            self.warnings.add("ttl", saved, adds::EXPIRES_WHILE_DELAYED);
+        let expiry = adds::expires_while_delayed(backend, &request).then_some(adds::EXPIRES_WHILE_DELAYED);
+        for warning in expiry.into_iter().chain(adds::repeat_warning(&request)) {
+            self.warnings.add(warning, saved, warning);
         }
         if let Some(repetition) = repetition {
             self.warnings.add(repetition.name(), saved, repetition.reason + " Its work may run twice.");

@@ -1,6 +1,6 @@
 //! Sends a job from a connection to the local broker, to reproduce its failure.
 
-use crate::adds::Warnings;
+use crate::adds::{Warnings, repeat_warning};
 use onceover_backend::saved::JobCopy;
 use onceover_backend::{
     AddEdits, AddJob, Backend, BoxFuture, Error, ErrorKind, Guarded, Plan, QueueIdentity, QueueName, QueueSystem,
@@ -52,6 +52,7 @@ impl LocalReplay {
                 predicted_sentences(&plan.prediction)
             );
             let mut warnings = vec![REAL_DATA.to_owned()];
+            warnings.extend(repeat_warning(&request).map(str::to_owned));
             warnings.extend(Warnings::read(local, &plan, true).await?.all());
             Ok(LocalReplay { plan, summary, warnings })
         })

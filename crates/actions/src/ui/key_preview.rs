@@ -58,7 +58,7 @@ pub async fn preview(source: &dyn RowSource, selection: KeySelection) -> Result<
     let deferred_note = match (protected, keys.iter().filter(|key| loses_deferred_add(key)).count() as u64) {
         (0, 0) => None,
         (0, adds) => {
-            Some(format!("The release also deletes {}, whose payload has not run.", plural(adds, "deferred add")))
+            Some(format!("The release also deletes {}, whose work has not run.", plural(adds, "deferred add")))
         }
         (keys, _) => Some(format!(
             "{} will be skipped, because a release would delete a deferred add. To release such a key anyway, select it individually.",
@@ -108,7 +108,7 @@ pub fn was_saving(key: &Key) -> Option<bool> {
     loses_deferred_add(key).then(is_saving)
 }
 
-fn loses_deferred_add(key: &Key) -> bool {
+pub fn loses_deferred_add(key: &Key) -> bool {
     key.has_deferred_add && DeferredAdd::DiscardIfOrphaned.is_discarded(key)
 }
 

@@ -17,7 +17,9 @@ pub async fn preview(source: &dyn DetailSource, schedule: ScheduleRef) -> Result
     let name = code(&plan.request.job.name);
     let mut text = match plan.prediction.decision.outcome() {
         key::Outcome::Created => format!("One {name} job is added now, with the schedule's payload and options."),
-        key::Outcome::Deduplicated => format!("One {name} add is sent now, with the schedule's payload and options."),
+        key::Outcome::Deduplicated => {
+            format!("One add with the name {name} is sent now, with the schedule's payload and options.")
+        }
         key::Outcome::Rejected => {
             return Err(ApiError::new(ApiErrorCode::Refused, predicted_sentences(&plan.prediction)));
         }

@@ -35,8 +35,8 @@ pub fn original(queue: &QueueName, name: &str, key: Option<&str>, options: &str,
         keep_last: loose_flag(&dedup["keepLastIfActive"]),
         reschedule: loose_flag(&dedup["reschedule"]),
     };
-    // Our script does not apply these options. If the add's job exists, its own links decide instead.
-    let refusals = [("group", Refusal::InGroup), ("parent", Refusal::InFlow), ("repeat", Refusal::Scheduled)];
+    // Our script does not apply these options. `repeat` comes first, because an existing job's links can overrule the others.
+    let refusals = [("repeat", Refusal::Scheduled), ("group", Refusal::InGroup), ("parent", Refusal::InFlow)];
     OriginalAdd {
         request: AddRequest { queue: queue.clone(), job, options: Some(options.to_owned()), ..AddRequest::default() },
         refusal: refusals.into_iter().find(|(option, _)| !parsed[option].is_null()).map(|(_, refusal)| refusal),

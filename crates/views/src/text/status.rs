@@ -52,7 +52,7 @@ pub fn sentence(report: &StatusReport) -> String {
     }
 }
 
-/// Warns before the replay of an older payload. `deletes_work` means that the replay replaces a job or a deferred add.
+/// Warns before the replay of an older payload. `deletes_work` means that the replay replaces that newer work.
 pub fn older_payload_warning(newer: &NewerWork, deletes_work: bool) -> String {
     let job = newer_name(newer);
     match (deletes_work, newer.is_pending) {

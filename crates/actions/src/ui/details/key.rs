@@ -3,7 +3,7 @@
 use crate::keys::{DeferredAdd, can_restore, plan_release, removal_refusal, second_block};
 use crate::saved::text::forecast;
 use crate::ui::details::{DetailSource, with_others};
-use crate::ui::key_preview::{seen_ttl, was_saving};
+use crate::ui::key_preview::{loses_deferred_add, seen_ttl, was_saving};
 use onceover_backend::{Add, Backend, BoxFuture, Capability, ErrorKind, JobState, Key, KeyKind, Queue, QueueStatus};
 use onceover_views::api::view::{
     self, Action, ActionStatus, AddRow, ApiError, Diagnosis, FixAction, KeyAlert, KeyAlertCode, KeyDetail, KeyRow,
@@ -156,7 +156,7 @@ fn release_preview(source: &dyn DetailSource, OpenedKey { key, row, worker, .. }
         was_saving: was_saving(key),
         generation: row.generation,
         text,
-        risky: row.owner_state == view::JobState::Active,
+        risky: row.owner_state == view::JobState::Active || loses_deferred_add(key),
         allowed: reason.is_none(),
         reason,
         undoable: can_restore(source.backend(), key),

@@ -141,12 +141,13 @@ impl StatusIndex {
     fn deferred_original(&self, log: &AddLog, entry: &AddEntry, identity: Identity) -> Option<u64> {
         let key = identity.names[0].filter(|_| entry.ends_deferral())?;
         let behind = entry.decided()?.decision.deferred_behind.as_deref();
-        let has_same_job = |add: &AddEntry| {
-            behind.is_none() || add.decided().is_some_and(|record| record.decision.job.as_ref() == behind)
-        };
         let is_original = |seq: &u64| {
-            self.row(*seq).is_some_and(|row| row.identity.payload == identity.payload)
-                && log.get(*seq).is_some_and(|add| add.was_deferred() && has_same_job(add))
+            let Some(add) = log.get(*seq).filter(|add| add.was_deferred()) else { return false };
+            match behind {
+                Some(_) => add.decided().is_some_and(|record| record.decision.job.as_ref() == behind),
+                // Formats before 21 do not record the job.
+                None => self.row(*seq).is_some_and(|row| row.identity.payload == identity.payload),
+            }
         };
         self.linked.get(&Link::Name(key))?.iter().copied().rfind(is_original)
     }

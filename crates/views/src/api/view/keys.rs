@@ -238,7 +238,7 @@ pub struct ReleasePreview {
     pub generation: u64,
     /// What happens to the owner and to the next add.
     pub text: String,
-    /// Whether two jobs could run concurrently. If so, the UI focuses Cancel.
+    /// Whether two jobs could run concurrently, or a deferred add is deleted. If so, the UI focuses Cancel.
     pub risky: bool,
     pub allowed: bool,
     /// Why the release is not allowed.

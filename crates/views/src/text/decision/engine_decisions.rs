@@ -74,12 +74,17 @@ impl Describer<'_> {
                         )
                 }
                 (Some(_), true) => taken + ".",
-                (None, false) => {
-                    created.because(format!("this job is the next run of job {previous} and took over {key}."))
+                (None, _)
+                    if record
+                        .key_after
+                        .as_ref()
+                        .is_some_and(|after| Some(&after.owner_id) != record.decision.job.as_ref()) =>
+                {
+                    created.because(format!("this is the next run of a repeating job. Job {previous} kept {key}."))
                 }
-                (None, true) => {
-                    created.because(format!("this is the next run of job {previous}, and it took over the key."))
-                }
+                (None, _) => created.because(format!(
+                    "this is the next run of a repeating job, and it took {key} from job {previous}."
+                )),
             };
         }
         if add.dedup_key.is_some() {

@@ -19,6 +19,8 @@ fn created() {
     let taken_over = held_key_record(DecisionCode::Created, Some(EngineJobState::Completed), Some(30_000));
     let mut next_run = taken_over.clone();
     next_run.decision.owner = None;
+    let beside_owner = next_run.clone();
+    next_run.key_after.as_mut().unwrap().owner_id = new_id();
     let table = [
         (plain, "Created: the key `k` was not in use."),
         (with_job_id(keyless.clone(), "order-1"), "Created: no unfinished job had the ID `order-1`."),
@@ -31,7 +33,8 @@ fn created() {
             taken_over,
             "Created: `replace` took the key `k` from job …a1b2c3 (completed), which still held it with 30s remaining.",
         ),
-        (next_run, "Created: this job is the next run of job …a1b2c3 and took over the key `k`."),
+        (next_run, "Created: this is the next run of a repeating job, and it took the key `k` from job …a1b2c3."),
+        (beside_owner, "Created: this is the next run of a repeating job. Job …a1b2c3 kept the key `k`."),
     ];
     for (record, text) in table {
         assert_eq!(sentence(&record), text);

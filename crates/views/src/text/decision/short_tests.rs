@@ -37,6 +37,8 @@ fn created() {
     let taken_over = held_key_record(DecisionCode::Created, Some(JobState::Completed), Some(30_000));
     let mut next_run = taken_over.clone();
     next_run.decision.owner = None;
+    let beside_owner = next_run.clone();
+    next_run.key_after.as_mut().unwrap().owner_id = new_id();
     let mut again = by_id(DecisionCode::CreatedAgain, JobState::Completed, "order-1");
     again.key_before = None;
     let finished_at = Some(Timestamp(NOW.0 - 22));
@@ -50,7 +52,11 @@ fn created() {
         (keyless, "Created job …d4e5f6"),
         (zero, "Created job …d4e5f6. With a `ttl` of 0, the key stays free."),
         (taken_over, "Created job …d4e5f6: `replace` took this key from job …a1b2c3 (completed)."),
-        (next_run, "Created job …d4e5f6: this is the next run of job …a1b2c3, and it took over the key."),
+        (
+            next_run,
+            "Created job …d4e5f6: this is the next run of a repeating job, and it took this key from job …a1b2c3.",
+        ),
+        (beside_owner, "Created job …d4e5f6: this is the next run of a repeating job. Job …a1b2c3 kept this key."),
         (again, "Created again: the job with this ID completed 22ms ago. An ID is free once its job finishes."),
     ]);
 }
