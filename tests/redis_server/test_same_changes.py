@@ -1,7 +1,7 @@
 """The UI's previews and changes give the same results for a local bunqueue queue and a local BullMQ queue."""
 import pytest
 
-from kit.assertions import contains, same
+from kit.assertions import contains, same, until
 from redis_server.test_actions import MAIL, Local
 
 
@@ -154,3 +154,14 @@ def test_a_replay_recreates_a_bullmq_queue_although_its_options_look_like_those_
         assert local.purge("obliterate")["ok"]
         assert server.replay(1)["ok"]
         same(local("EXISTS", "bull:mail:events"), 1)
+
+
+def test_a_history_shows_that_a_key_outlived_its_job(server):
+    with Local(server, "bullmq6") as local, local.program, server.client() as client, server.connect() as wire:
+        Mail(local, wire, True).add("a")
+        client("DEL", "bull:mail:a", "bull:mail:wait")
+        deleted_at = wire.call("Ping")["data"]["time"]
+        until("the clock has advanced", lambda: wire.call("Ping")["data"]["time"] > deleted_at)
+        assert local.ask("releaseKey", **local.ref())["ok"]
+        events = local.ask("keyHistory", queue=MAIL, key="user:42", jobId=False)["events"]
+        same([event["text"] for event in events[-2:]], ["Job `a` was removed", "The key was released"])

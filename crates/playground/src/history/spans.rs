@@ -135,10 +135,13 @@ impl JobHistory<'_> {
             || record.releases_when_done
             || expiry == Some(Expiry::Never);
         let takes_over = |next: &&RecordedJob| next.add.is_some_and(|add| record.adds[add].row.chip != Chip::Created);
+        let recorded_release = job.released_at.filter(|_| !record.query.job_id);
+        // A later release proves that the key outlived its job. An expiry may only have been calculated.
+        let was_released_later = recorded_release > ended_at && recorded_release != until;
         let causes = [
             until,
-            job.released_at.filter(|_| !record.query.job_id),
-            ended_at.filter(|_| ends_with_job && !is_retained),
+            recorded_release,
+            ended_at.filter(|_| ends_with_job && !is_retained && !was_released_later),
             job.events.last().filter(|event| is_retained && event.kind == JobEventKind::Removed).map(|event| event.at),
             next.filter(takes_over).map(|next| next.created_at),
         ];
