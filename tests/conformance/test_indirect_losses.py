@@ -252,6 +252,21 @@ def test_a_local_retry_warns_only_of_a_ttl(broker, wire, ttl):
     assert (preview["possible"], MAY_EXPIRE in str(preview)) == (1, bool(ttl))
 
 
+@pytest.mark.parametrize("cause", ["ttl", "stall"])
+def test_a_local_clean_ignores_the_warnings_of_a_retry(broker, wire, cause):
+    if cause == "ttl":
+        wire.call("Discard", id=push(wire, "failed", ttl=HOUR))
+    else:
+        job = push(wire, "failed", maxAttempts=1)
+        wire.call("PULL", queue="q", owner="worker", lockTtl=100)
+        until("the stalled job has failed", lambda: wire.call("GetState", id=job)["state"] == "failed")
+    clean = {"queue": "q", "state": "failed", "olderThanMs": 0}
+    preview = broker.rpc({"type": "cleanPreview", **clean})
+    assert preview["matching"] == 1
+    assert broker.rpc({"type": "cleanQueue", "plan": preview["plan"], **clean})["ok"]
+    assert (payloads(wire), saved(broker)) == (set(), ["failed"])
+
+
 @on("bunqueue")
 def test_a_job_is_not_promoted_after_its_ttl(t):
     wire = t.server.wire

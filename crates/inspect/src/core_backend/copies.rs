@@ -1,6 +1,6 @@
 //! Reads jobs and deferred adds exactly as they are stored.
 
-use crate::core_backend::jobs::{describe, tie};
+use crate::core_backend::jobs::{describe_with_version, tie};
 use crate::core_backend::{failure, read};
 use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy};
 use onceover_backend::{Job, Result};
@@ -92,7 +92,8 @@ fn options_of(job: &EngineJob) -> String {
 
 fn copy_of(core: &CoreView<'_>, job: &EngineJob, options: String) -> CopyRead {
     let data = core.payload_of(job).map_err(|error| failure(format!("Cannot read a payload: {error}.")))?;
-    let mut copy = packed_copy(describe(core, job), options, data)?;
+    // A copy does not store the version, which is slow to compute.
+    let mut copy = packed_copy(describe_with_version(core, job, String::new()), options, data)?;
     copy.job.runs_at = Some(job.run_at.0);
     copy.tie = tie(job);
     copy.queued_at = job.run_at.0;

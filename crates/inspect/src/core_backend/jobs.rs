@@ -38,6 +38,10 @@ pub(super) fn tie(job: &Job) -> Option<Tie> {
 
 /// Returns a job's row, without its payload.
 pub fn describe(core: &CoreView<'_>, job: &Job) -> backend::Job {
+    describe_with_version(core, job, job_version(core, job))
+}
+
+pub(super) fn describe_with_version(core: &CoreView<'_>, job: &Job, version: String) -> backend::Job {
     let state = backend_state(Some(job.state_name(core.now)));
     let is_in_series = job.spec.rare.as_ref().is_some_and(|rare| rare.repeat.is_some() || rare.group.is_some());
     let is_independent = !is_in_series && !core.engine.is_in_flow(job);
@@ -48,7 +52,7 @@ pub fn describe(core: &CoreView<'_>, job: &Job) -> backend::Job {
         state,
         // The engine requeues a job when its lock expires.
         is_abandoned: false,
-        version: job_version(core, job),
+        version,
         key: job.dedup_key.as_deref().map(str::to_owned),
         attempts: Some(job.attempts.into()),
         counts_only_failures: true,
@@ -78,21 +82,32 @@ pub fn describe(core: &CoreView<'_>, job: &Job) -> backend::Job {
     }
 }
 
+pub(super) fn removal_consequences(job: &Job, has_dependents: bool) -> Vec<Consequence> {
+    let mut found = Vec::new();
+    if job.has_deferred_add() {
+        found.push(Consequence::DeletesDeferredAdd);
+    }
+    if job.state != StoredState::Completed && has_dependents {
+        found.push(Consequence::LeavesParentWaiting);
+    }
+    if job.is_live() && job.repeats() {
+        found.push(Consequence::EndsSeries);
+    }
+    found
+}
+
 /// Returns what a removal or a retry of the job would do to other work.
 pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
     let has_dependents = core.engine.waiting_for(job).next().is_some();
-    let is_awaited = job.state != StoredState::Completed && has_dependents;
-    let consequences = [
-        job.has_deferred_add().then_some(Consequence::DeletesDeferredAdd),
-        is_awaited.then_some(Consequence::LeavesParentWaiting),
-        (job.is_live() && job.repeats()).then_some(Consequence::EndsSeries),
-        (job.state == StoredState::Failed && job.stall_count > 0).then_some(Consequence::MayHaveSucceeded),
-        (job.state == StoredState::Failed && job.expires_at().is_some()).then_some(Consequence::MayExpire),
-    ];
+    let mut consequences = removal_consequences(job, has_dependents);
+    if job.state == StoredState::Failed {
+        consequences.extend((job.stall_count > 0).then_some(Consequence::MayHaveSucceeded));
+        consequences.extend(job.expires_at().map(|_| Consequence::MayExpire));
+    }
     let failed = core.engine.failed_dependencies(job).map(|child| (child.spec.queue.to_string(), child.id.to_string()));
     let lost = core.engine.lost_dependencies(job).map(|id| (job.spec.queue.to_string(), id.to_string()));
     JobLinks {
-        consequences: consequences.into_iter().flatten().collect(),
+        consequences,
         failed_children: failed.chain(lost).collect(),
         is_locked: job.delivery.is_some(),
         is_in_flow: tie(job) == Some(Tie::Flow),

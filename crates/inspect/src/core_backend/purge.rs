@@ -1,6 +1,6 @@
 //! Lists and removes the jobs of a cleanup, a drain or an obliteration.
 
-use crate::core_backend::jobs::{apply_plan, job_version, links, tie};
+use crate::core_backend::jobs::{apply_plan, job_version, removal_consequences, tie};
 use crate::core_backend::{failure, read, unsupported};
 use onceover_backend::budget::ENGINE_BATCH_SIZE;
 use onceover_backend::{Consequence, ErrorKind, ListedJob, Outcome, Purge, QueueName, Result};
@@ -47,7 +47,8 @@ fn select(core: &CoreView<'_>, purge: Purge, job: &Job) -> Option<ListedJob> {
     if matches!(purge, Purge::Clean(cleanup) if finished_at.unwrap_or(job.created_at).0 > cleanup.until) {
         return None;
     }
-    let (consequences, mut parents) = (links(core, job).consequences, core.engine.waiting_for(job));
+    let has_dependents = core.engine.waiting_for(job).next().is_some();
+    let consequences = removal_consequences(job, has_dependents);
     Some(ListedJob {
         id: job.id.to_string(),
         state: backend_state(Some(job.state_name(core.now))),
@@ -58,8 +59,11 @@ fn select(core: &CoreView<'_>, purge: Purge, job: &Job) -> Option<ListedJob> {
         is_tied: tie(job).is_some(),
         is_needed: match purge {
             // An obliteration also deletes the parents in the same queue.
-            Purge::Obliterate => job.state != StoredState::Completed && parents.any(|parent| parent.queue != job.queue),
-            _ => !consequences.is_empty() || parents.next().is_some(),
+            Purge::Obliterate => {
+                job.state != StoredState::Completed
+                    && core.engine.waiting_for(job).any(|parent| parent.queue != job.queue)
+            }
+            _ => !consequences.is_empty() || has_dependents,
         },
     })
 }
