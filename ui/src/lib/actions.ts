@@ -29,7 +29,7 @@ export function perform(
 async function sendAndShow(request: ActionRequest, silent: Silent, target: Target): Promise<ActionResult | null> {
   const origin = toasts.dialogs;
   // Inside another confirmation, the result of a slow change would look like that dialog's own.
-  const report = (add: () => void) => (request.plan ? toasts.showFrom(origin, add) : add());
+  const report = (add: () => void) => toasts.showFrom(origin, add);
   try {
     const isLocal = request.type === 'replayLocally' || request.type === 'eraseSavedJobs';
     if (!isLocal && !(await mayChange(target))) return null;

@@ -4,6 +4,8 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import { bulk } from '../keys/keyActions.svelte';
 import { live } from '../lib/live.svelte';
+import { eraseCopies } from '../lib/savedJobs';
+import { toasts } from '../lib/toasts.svelte';
 import { HostError } from '../platform';
 import { FakeHost } from './fakeHost';
 import { NOW, done, draftView, dryRun, jobId, keyDetail, keyRow, keysPage, releasePreview, text } from './fixtures';
@@ -77,6 +79,22 @@ it('says so when the key changed, and releases it only after another look', asyn
   await user.click(screen.getByTestId('keys.release.again'));
   await user.click(await screen.findByTestId('keys.release.confirm'));
   await waitFor(() => expect(host.sent('releaseKey').map((r) => r.generation)).toEqual([7, 8]));
+});
+
+it('the result of a slow release waits until a later dialog has closed', async () => {
+  let finish = () => {};
+  host.handlers.releaseKey = () => new Promise((resolve) => (finish = () => resolve(done('Released late.')))) as never;
+  const user = await openRelease();
+  await user.click(screen.getByTestId('keys.release.confirm'));
+  await user.click(screen.getByTestId('keys.release.cancel'));
+  eraseCopies(null, null);
+  const cancel = await screen.findByTestId('saved.erase.cancel');
+  const before = toasts.shown;
+  finish();
+  await waitFor(() => expect(toasts.shown).toBe(before + 1));
+  expect(screen.queryByText('Released late.')).toBeNull();
+  await user.click(cancel);
+  await screen.findByText('Released late.');
 });
 
 it('a release still expects the copy that an earlier preview promised', async () => {
