@@ -229,7 +229,8 @@ pub(crate) async fn expiry_warning(backend: &Guarded, plan: &AddJob) -> Result<O
         return Ok(Some(EXPIRES_WHILE_DELAYED));
     }
     let options = parsed_options(&plan.request);
-    let (Some(start), Some(ttl)) = (options["timestamp"].as_f64(), options["ttl"].as_f64()) else { return Ok(None) };
+    let Some(start) = options["timestamp"].as_f64() else { return Ok(None) };
+    let Some(ttl) = options["ttl"].as_f64() else { return Ok(None) };
     Ok((start + ttl < backend.now().await? as f64).then_some(EXPIRES_AT_ONCE))
 }
 

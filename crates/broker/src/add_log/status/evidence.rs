@@ -102,7 +102,10 @@ impl AddEntry {
     /// Returns whether this is a deferred bunqueue add that the broker has sent again.
     #[must_use]
     pub fn ends_deferral(&self) -> bool {
-        let Some(record) = self.decided().filter(|_| matches!(self.source, AddSource::Broker)) else { return false };
+        if !matches!(self.source, AddSource::Broker) {
+            return false;
+        }
+        let Some(record) = self.decided() else { return false };
         // Formats before 21 do not record this. The broker's only other adds come from schedules and `repeat`.
         let recurs = record.add.spec.rare.as_ref().is_some_and(|rare| rare.schedule.is_some() || rare.repeat.is_some());
         record.decision.deferred_behind.is_some() || (record.add.spec.dedup.keep_last && !recurs)
