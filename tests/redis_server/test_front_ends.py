@@ -219,6 +219,20 @@ def test_a_caller_is_told_about_queues_that_it_cannot_read(mixed, obstacle, tmp_
         check_metrics(broker)
 
 
+def test_a_change_does_not_succeed_on_the_empty_namesake_of_a_hidden_queue(mixed):
+    link = f"{mixed.url}/#token={mixed.token}"
+    for line in ("clean --state failed --older-than 0s", "remove --all --state failed", "pause"):
+        contains(cli(link, f"{line} --queue orders --yes", 1).stderr, "Nothing was changed", ORDERS, "orders@bunqueue")
+    with Mcp("mcp", link, "--allow-changes") as mcp:
+        contains(mcp.call("remove_job", queue="orders", id="order-42")[1], "Nothing was changed", ORDERS)
+    same(sorted(pick(rows(mixed, "jobs"), "state")), JOBS)
+    cli(link, "clean --state failed --older-than 0s --queue orders@bunqueue --yes")
+    # The second removal finds the empty bunqueue queue in the add log.
+    for code in (0, 3):
+        cli(link, "remove --all --state waiting --queue mail --yes", code)
+    contains(cli(link, "add --queue orders --data {} --yes").stderr, ORDERS)
+
+
 def test_other_redis_data_and_deleted_queues_pass_the_check(mixed):
     link = f"{mixed.url}/#token={mixed.token}"
     cli(link, "keys --check", 1)

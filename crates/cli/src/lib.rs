@@ -122,9 +122,11 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<A
         }
         Ok::<_, Error>(backend)
     };
+    let is_add = matches!(operation, Operation::Add(..));
     // Replaces the typed name with that of the one queue that is changed.
     let select = async |queue: &mut String| {
-        let (named, namesakes) = connect().await?.for_change(queue).await?;
+        let server = connect().await?;
+        let (named, namesakes) = if is_add { server.for_add(queue).await? } else { server.for_change(queue).await? };
         namesakes.inspect(|namesakes| terminal::warn(namesakes));
         *queue = named.queue;
         Ok::<_, Error>(recorder.map(|recorder| recorder.writable(&named.backend)).unwrap_or(named.backend))

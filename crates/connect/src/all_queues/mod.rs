@@ -116,7 +116,22 @@ impl AllQueues {
     }
 
     /// Returns the one queue that a change of `typed` applies to, and a note about its namesakes. A bunqueue queue keeps its name.
+    ///
+    /// # Errors
+    /// The name is ambiguous, or belongs only to queues that this connection cannot reach.
     pub async fn for_change(&self, typed: &str) -> Result<(NamedQueue, Option<String>)> {
+        if let Some(hidden) = self.hidden_note(Some(typed))
+            && self.names_only_hidden_queues(typed).await?
+        {
+            let message =
+                format!("Nothing was changed. {hidden} For a bunqueue queue with that name, use `{typed}@bunqueue`.");
+            return Err(Error::new(ErrorKind::Forbidden, message));
+        }
+        self.for_add(typed).await
+    }
+
+    /// Works like [`AllQueues::for_change`], but selects a new bunqueue queue if this connection cannot reach its namesakes.
+    pub async fn for_add(&self, typed: &str) -> Result<(NamedQueue, Option<String>)> {
         let namesakes = self.namesakes(typed, true).await?;
         let queue = namesakes.one()?;
         let note = namesakes.note(&queue).or(self.prefixed(typed).await?.change_note());
@@ -167,6 +182,14 @@ impl AllQueues {
         let has_bunqueue = !ids.is_empty()
             && (self.main.has_queue(typed).await? || (is_change && self.had_bunqueue_jobs(typed).await?));
         Ok(Namesakes::new(typed, has_bunqueue, ids))
+    }
+
+    async fn names_only_hidden_queues(&self, typed: &str) -> Result<bool> {
+        let names_system = QueueSystem::split_typed(typed).0.is_some();
+        if names_system || self.reaches_redis() || self.redis_queues(Some(typed)).is_empty() {
+            return Ok(false);
+        }
+        Ok(!self.main.has_queue(typed).await? && !self.had_bunqueue_jobs(typed).await?)
     }
 
     /// Searches the add log. A broker soon stops listing an empty queue, and a repeated `remove --all` must not move on to a namesake.
