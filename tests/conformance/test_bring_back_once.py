@@ -2,9 +2,11 @@
 import os
 import re
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
+from attach.servers import Program
 from conformance.drivers import HOUR
 from conformance.test_copy_matches import DEFERRING as BULLMQ_DEFERRING
 from conformance.test_replace_races import ADD_MARKERS, confirm_with_race
@@ -125,6 +127,28 @@ def test_the_removed_tab_lists_the_copy_of_an_edited_job(broker):
     broker.rpc({"type": "drainQueue", "queue": "q"})
     listed = broker.rpc({"type": "jobs", "removed": "only", "limit": 10})["rows"]
     assert [row["id"] for row in listed if row["removed"].get("copy")] == [edited]
+
+
+@pytest.mark.parametrize("library", ["bunqueue", "bullmq"])
+def test_every_view_of_a_logged_job_says_that_it_was_brought_back(broker, library):
+    queue = ("--port", broker.port, "--queue", "q")
+    back = "a/back"
+    with broker.connect() as wire, Program(SimpleNamespace(url=f"redis://127.0.0.1:{broker.port}")) as node:
+        for job in (back, "a/removed"):
+            if library == "bunqueue":
+                push(wire, job, jobId=job)
+            else:
+                node.ask("send", "bullmq6", "bull", "q", options={"jobId": job})
+    run("remove", *queue, "--all", "--state", "waiting", "--yes", **broker.activity_env)
+    run("replay", *queue, "--removed", back, "--yes", **broker.activity_env)
+    listed = broker.rpc({"type": "jobs", "removed": "only", "limit": 10})["rows"]
+    assert sorted((row["id"].endswith(back), row["removed"].get("isBroughtBack")) for row in listed) == [(False, None), (True, True)]
+    for row in listed:
+        drawer = broker.rpc({"type": "jobRecord", "id": f"removed:{row['removed']['seq']}"})
+        assert (drawer["row"]["removed"], "already brought back" in drawer.get("note", "")) == (row["removed"], row["id"].endswith(back))
+    shown = run("jobs", *queue, "--removed", "--id", back, **broker.activity_env)
+    contains(shown.stdout, "removed, brought back")
+    contains(shown.stderr, f"already brought back as job `{back}`")
 
 
 @on("bullmq")

@@ -79,14 +79,30 @@ pub async fn find(
     queue: &str,
     id: &str,
 ) -> Result<(Vec<JobDetail>, Option<String>), Error> {
-    let logged = if server.system() == System::Onceover { server.removed_job(queue, id).await? } else { Vec::new() };
+    let mut logged =
+        if server.system() == System::Onceover { server.removed_job(queue, id).await? } else { Vec::new() };
     if !logged.iter().any(|detail| detail.job.data.is_loaded())
         && let Some(copy) = find_copy(server, archive, queue, id).await?
         && logged.iter().all(|detail| detail.job.added_at <= copy.copy.job.removed_at)
     {
         return Ok((vec![saved::detail(&copy)], saved::text::notes(&copy)));
     }
-    Ok((logged, None))
+    // The log's records can be shown even if the copies cannot be read.
+    let note = link_copies(archive, queue, &mut logged).unwrap_or_else(|error| Some(error.message));
+    Ok((logged, note))
+}
+
+/// Adds the facts of its copy to each record. Returns a note if a job was brought back.
+fn link_copies(archive: &Archive, queue: &str, logged: &mut [JobDetail]) -> Result<Option<String>, Error> {
+    let selection = saved::select(archive, Some(queue))?;
+    let mut note = None;
+    for detail in logged {
+        for copy in saved::copies_of_logged(archive, &selection, &detail.job)? {
+            detail.job.links.saved = copy.row().links.saved;
+            note = note.or(saved::text::replayed(&copy));
+        }
+    }
+    Ok(note)
 }
 
 /// Returns whether a job with this ID has a saved copy. An error means no, because this serves only hints.
@@ -144,10 +160,9 @@ impl Pages<Job> for RemovedPages {
             self.omissions = log.omissions();
             if let Some(mut page) = page {
                 for job in page.rows.iter_mut().filter(|job| job.data.is_loaded()) {
-                    let numbers = self.copies.archive.numbers_of(&self.copies.selection, std::slice::from_ref(job));
-                    for number in numbers.map_err(storage)? {
-                        self.listed.insert(number);
-                        job.links.saved = self.copies.get(number)?.and_then(|saved| saved.row().links.saved);
+                    for copy in saved::copies_of_logged(&self.copies.archive, &self.copies.selection, job)? {
+                        self.listed.insert(copy.number);
+                        job.links.saved = copy.row().links.saved;
                     }
                 }
                 return Ok(Some(page));

@@ -21,8 +21,8 @@ use onceover_broker::{BrokerHandle, BrokerStatus, DataLocation};
 use onceover_connect::ServerUrl;
 use onceover_playground as playground;
 use onceover_views::api::request::{
-    ActivityRequest, AppRequest, BrokerAction, ConnectionRequest, Envelope, JobsQuery, QueueQuery, Request,
-    SavedRequest,
+    ActivityRequest, AppRequest, BrokerAction, BrokerQuery, ConnectionRequest, Envelope, JobsQuery, QueueQuery,
+    Request, SavedRequest,
 };
 use onceover_views::api::view::{ApiError, ApiErrorCode, Changed, Overview, Reply};
 use onceover_views::query::filter::exact_key_filter;
@@ -311,6 +311,7 @@ impl Inspector {
             Request::Saved(_)
                 | Request::QueueAction(_)
                 | Request::BrokerAction(_)
+                | Request::BrokerQuery(BrokerQuery::JobRecord { .. })
                 | Request::QueueQuery(QueueQuery::Jobs(JobsQuery { removed: Some(_), .. }))
         );
         // If the broker has stopped, the request itself reports that.
@@ -326,6 +327,7 @@ impl Inspector {
             Request::App(request) => return self.handle_app(request).await,
             Request::Activity(request) => return self.read_activity(None, request),
             Request::QueueQuery(query) => return self.query_queues(query).await,
+            Request::BrokerQuery(query @ BrokerQuery::JobRecord { .. }) => return saved.record(query).await,
             Request::BrokerQuery(query) => return self.query_broker(query).await,
             Request::QueueAction(action) => self.change_queues(action, plan).await?,
             Request::BrokerAction(action) => {

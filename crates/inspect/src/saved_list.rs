@@ -9,15 +9,15 @@ use onceover_actions::ui::details::job::{OpenedJob, describe};
 use onceover_actions::ui::details::job_values::JobValues;
 use onceover_actions::ui::details::lifecycle::FirstWait;
 use onceover_activity::saved::{SavedJob, Selection};
-use onceover_backend::{BoxFuture, Job, JobState, QueueSystem};
+use onceover_backend::{BoxFuture, Job, JobState, QueueName, QueueSystem};
 use onceover_broker::add_log::AddEntry;
-use onceover_views::api::request::{JobsQuery, QueueQuery, RemovedJobs, Request};
+use onceover_views::api::request::{BrokerQuery, JobsQuery, QueueQuery, RemovedJobs, Request};
 use onceover_views::api::result::bad_request;
 use onceover_views::api::view::{Action, ActionStatus, ApiError, JobDetail, JobRow, Removal, Reply, SavedCopy};
 use onceover_views::query::limits::PAGE_ROWS_MAX;
 use onceover_views::rows::job::{JobFacts, parse_filter};
 use onceover_views::rows::remote::job_facts;
-use onceover_views::rows::values::{Queue, qualified_id};
+use onceover_views::rows::values::{Queue, qualified_id, split_qualified_id};
 use onceover_views::text::plan::joined;
 use onceover_views::text::words::backend_state_view;
 use parking_lot::Mutex;
@@ -48,7 +48,7 @@ impl<'a> SavedSource<'a> {
     pub fn jobs(self, query: JobsQuery) -> BoxFuture<'a, Result<Reply, ApiError>> {
         Box::pin(async move {
             let is_shown = query.removed == Some(RemovedJobs::Only);
-            let (found, note) = match self.search(&query).await {
+            let (found, mut note) = match self.search(&query).await {
                 Ok(found) => (found, None),
                 Err(error) if is_shown && self.connection.is_some() => return Err(error),
                 // The other jobs can still be listed.
@@ -64,6 +64,11 @@ impl<'a> SavedSource<'a> {
             };
             let Reply::Jobs(mut page) = reply else { return Err(unexpected_reply()) };
             page.removed = Some(page.removed.unwrap_or(0) + found.in_queue);
+            for row in &mut page.rows {
+                if has_log && note.is_none() {
+                    note = self.mark_brought_back(row).err().map(|error| error.message);
+                }
+            }
             if !is_shown {
                 return Ok(Reply::Jobs(page));
             }
@@ -178,6 +183,32 @@ impl<'a> SavedSource<'a> {
         Ok(numbers)
     }
 
+    /// Returns the add log's record of a removed job, and says whether its copy was brought back.
+    pub async fn record(self, query: BrokerQuery) -> Result<Reply, ApiError> {
+        let Reply::Job(mut detail) = self.inspector.query_broker(query).await? else { return Err(unexpected_reply()) };
+        detail.note = self.mark_brought_back(&mut detail.row).unwrap_or_else(|error| Some(error.message));
+        Ok(Reply::Job(detail))
+    }
+
+    /// Marks a row from the add log if the job's copy was brought back, and returns a note about that.
+    fn mark_brought_back(self, row: &mut JobRow) -> Result<Option<String>, ApiError> {
+        let Some(removal) = &mut row.removed else { return Ok(None) };
+        if row.state == backend_state_view(JobState::Completed) {
+            return Ok(None);
+        }
+        let queue = QueueName { prefix: None, name: row.queue.clone() };
+        let id = match split_qualified_id(&row.id) {
+            Some((_, id)) if saved::system_of(&queue) != QueueSystem::Bunqueue => id,
+            _ => &row.id,
+        };
+        let selection = self.listed(Some(&row.queue), None)?;
+        let job =
+            Job { id: id.to_owned(), queue, added_at: row.created_at, removed_at: Some(removal.at), ..Job::default() };
+        let Some(copy) = saved::copies_of_logged(self.archive, &selection, &job)?.pop() else { return Ok(None) };
+        removal.is_brought_back = copy.replayed_as.is_some().then_some(true);
+        Ok(text::replayed(&copy))
+    }
+
     pub fn job_id(self, job: &Job) -> String {
         let is_plain = self.connection.is_none() && saved::system_of(&job.queue) == QueueSystem::Bunqueue;
         if is_plain { job.id.clone() } else { qualified_id(&job.queue.id(), &job.id) }
@@ -189,9 +220,14 @@ impl<'a> SavedSource<'a> {
             id: format!("{PREFIX}{}", saved.number),
             change: saved.change.clone(),
             is_confirmed: saved.is_confirmed,
-            is_brought_back: saved.replayed_as.is_some(),
         };
-        let removal = Removal { at: job.removed_at.unwrap_or(0), seq: 0, is_lost: None, copy: Some(copy) };
+        let removal = Removal {
+            at: job.removed_at.unwrap_or(0),
+            seq: 0,
+            is_lost: None,
+            is_brought_back: saved.replayed_as.is_some().then_some(true),
+            copy: Some(copy),
+        };
         JobRow {
             id: self.job_id(job),
             removed: Some(removal),

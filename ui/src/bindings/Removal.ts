@@ -11,6 +11,10 @@ seq: number,
  */
 isLost?: boolean, 
 /**
+ * True if the job's saved copy has been added again.
+ */
+isBroughtBack?: boolean, 
+/**
  * Set for a saved copy, whose `seq` is 0.
  */
 copy?: SavedCopy, };

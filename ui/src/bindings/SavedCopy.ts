@@ -8,4 +8,4 @@ change: string,
 /**
  * Whether the server has confirmed the removal.
  */
-isConfirmed: boolean, isBroughtBack: boolean, };
+isConfirmed: boolean, };

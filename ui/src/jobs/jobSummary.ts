@@ -9,7 +9,7 @@ import { REASONS, STATES } from '../lib/words';
 /** Returns the word, icon and color for a job's state. */
 export function stateWord(row: JobRow): (typeof STATES)['active'] {
   const word = STATES[row.state];
-  if (row.removed?.copy?.isBroughtBack) return { ...STATES.waiting, icon: 'redo', text: 'Brought back' };
+  if (row.removed?.isBroughtBack) return { ...STATES.waiting, icon: 'redo', text: 'Brought back' };
   if (row.removed?.copy?.isConfirmed === false) return { ...word, icon: 'warn', color: 'warn', text: 'Unconfirmed' };
   if (row.removed && row.state === 'gone') return { ...STATES.waiting, icon: 'trash', text: 'Removed' };
   if (row.removed) return { ...word, text: `${capitalized(word.text)}, removed` };

@@ -94,6 +94,16 @@ impl Copies {
     }
 }
 
+/// Returns the copies of a job that a broker's add log lists as removed.
+pub fn copies_of_logged(archive: &Archive, selection: &Selection, job: &Job) -> Result<Vec<SavedJob>> {
+    let mut copies = Vec::new();
+    for number in archive.numbers_of(selection, std::slice::from_ref(job)).map_err(storage)? {
+        let one = Selection { number: Some(number), ..selection.clone() };
+        copies.extend(archive.page(&one, i64::MAX).map_err(storage)?);
+    }
+    Ok(copies)
+}
+
 pub fn detail(saved: &SavedJob) -> JobDetail {
     JobDetail::of_removed(saved.row(), saved.copy.options.as_str().into())
 }

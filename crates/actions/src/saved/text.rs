@@ -86,7 +86,7 @@ pub fn tie_refusal(tie: Tie) -> String {
     )
 }
 
-pub(super) fn replayed(saved: &SavedJob) -> Option<String> {
+pub fn replayed(saved: &SavedJob) -> Option<String> {
     match (&saved.replayed_as, saved.replays) {
         (_, 0) => None,
         _ if saved.was_deferred() => {

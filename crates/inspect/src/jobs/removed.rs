@@ -199,6 +199,7 @@ fn row(entry: &AddEntry, facts: &JobFacts<'_>) -> JobRow {
         removed: entry.removed_at().map(|at| Removal {
             at,
             copy: None,
+            is_brought_back: None,
             seq: entry.seq,
             is_lost: entry.is_lost().then_some(true),
         }),

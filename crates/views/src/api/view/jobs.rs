@@ -143,6 +143,10 @@ pub struct Removal {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub is_lost: Option<bool>,
+    /// True if the job's saved copy has been added again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub is_brought_back: Option<bool>,
     /// Set for a saved copy, whose `seq` is 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
@@ -158,7 +162,6 @@ pub struct SavedCopy {
     pub change: String,
     /// Whether the server has confirmed the removal.
     pub is_confirmed: bool,
-    pub is_brought_back: bool,
 }
 
 /// Says which of the jobs that a change deletes will be saved.
