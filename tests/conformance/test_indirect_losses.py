@@ -183,7 +183,7 @@ def test_bringing_back_warns_of_each_job_that_would_expire(t):
         push(t.server.wire, "delayed", delay=2 * HOUR, ttl=ttl)
     run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes"))
     output = run(*in_queue(t, "replay", "--change", copies(t.address)[0]["saved"]["change"], "--yes")).stderr
-    [warning] = [line for line in output.splitlines() if "shorter than its `delay`" in line]
+    [warning] = [line for line in output.splitlines() if "will expire before the job is due" in line]
     contains(warning, "2 jobs", "promote")
     run(*in_queue(t, "promote", "--all", "--yes"))
     assert len({t.server.take("q") for _ in range(3)}) == 3

@@ -217,8 +217,8 @@ fn older_warning(plan: &AddJob, status: &StatusReport, is_replay: bool) -> Optio
 const EXPIRES_AT_ONCE: &str = "The job's `ttl` counts from its `timestamp` and has expired, so the server will delete the job instead of \
     running it. Add a job without `timestamp` instead.";
 
-pub(crate) const EXPIRES_WHILE_DELAYED: &str = "The job's `ttl` is shorter than its `delay`, so the server will delete the job instead of running it. \
-    To run it, add it from your program with a longer `ttl`, or send this add anyway and promote its job in time.";
+pub(crate) const EXPIRES_WHILE_DELAYED: &str = "The job's `ttl` will expire before the job is due, so the server will delete the job instead of running it. \
+    To run it, add it from your program with a longer `ttl`, or send this add anyway and promote its job before the `ttl` expires.";
 
 /// Says why the `ttl` of a new bunqueue job would expire before the job can start.
 pub(crate) async fn expiry_warning(backend: &Guarded, plan: &AddJob) -> Result<Option<&'static str>, Error> {

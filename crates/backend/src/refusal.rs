@@ -117,7 +117,8 @@ pub enum Refusal {
     )]
     InFlow,
     #[error(
-        "The job belongs to a schedule, which adds the next job automatically. To add one now, use Run now on the Schedules screen."
+        "The job belongs to a schedule or has the `repeat` option, so a replay could start a second series of runs. For a schedule, use Run \
+         now on the Schedules screen. Otherwise, add a new job with the same payload."
     )]
     Scheduled,
     #[error("This add cannot be replayed, because it was invalid or only part of it was kept.")]

@@ -55,7 +55,7 @@ export const JOB_CHANGES: Record<JobChangeId, JobChange> = {
     effect: () => 'The job gets no more attempts. Unless it is deleted, it moves to the dead-letter queue.',
     warning: ({ state }) =>
       state === 'active'
-        ? 'The worker keeps running the job, but its result will be rejected. If you retry the job meanwhile, two copies run at once.'
+        ? 'The worker keeps running the job, but its result will be rejected. If you retry the job or bring it back meanwhile, two copies run at once.'
         : null,
   },
   remove: {

@@ -236,7 +236,7 @@ impl BringBack {
 
     fn record_doubts(&mut self, backend: &Guarded, saved: &SavedJob, presence: Option<&Presence>) {
         let job = &saved.copy.job;
-        let was_running = "The job was active, so its worker may have finished the work.";
+        let was_running = "The job was active, so its worker may have finished the work, or may still be running it.";
         let doubts = [
             (!saved.is_confirmed, text::UNCONFIRMED),
             (!saved.is_confirmed && backend.system() == System::Bunqueue, MAY_BE_OLDER),

@@ -74,9 +74,9 @@ pub fn describe(
         .map_or_else(|| plural(matching, &noun), |total| format!("{} of {}", count(matching), plural(total, &noun)));
     let effect = match request.state {
         JobState::Completed | JobState::Failed => {
-            "Their job IDs and any keys that they still hold may become free, so a repeated add can run again."
+            "A removed job's ID and key may become free, so a repeated add can run again."
         }
-        _ => "They will never run, and their keys are released.",
+        _ => "A removed job does not run, and its key is released.",
     };
     let deleted = match (exact, matching) {
         (true, 0) => "Nothing.".to_owned(),
