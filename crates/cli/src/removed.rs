@@ -92,14 +92,17 @@ pub async fn find(
     Ok((logged, note))
 }
 
-/// Adds the facts of its copy to each record. Returns a note if a job was brought back.
+/// Adds the facts of its copy to each record. Returns a note if there is only one job, and it was brought back.
 fn link_copies(archive: &Archive, queue: &str, logged: &mut [JobDetail]) -> Result<Option<String>, Error> {
     let selection = saved::select(archive, Some(queue))?;
+    let is_single = logged.len() == 1;
     let mut note = None;
     for detail in logged {
         for copy in saved::copies_of_logged(archive, &selection, &detail.job)? {
             detail.job.links.saved = copy.row().links.saved;
-            note = note.or(saved::text::replayed(&copy));
+            if is_single {
+                note = saved::text::replayed(&copy);
+            }
         }
     }
     Ok(note)
