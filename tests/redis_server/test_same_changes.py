@@ -113,7 +113,7 @@ def test_a_bulk_release_warns_about_a_running_ttl(mail):
 def test_a_cleanup_warns_about_keys(mail):
     mail.add("a")
     mail.complete()
-    contains(mail.ask("cleanPreview", queue=mail.id, state="completed", olderThanMs=0)["deleted"], "keys that they still hold")
+    contains(mail.ask("cleanPreview", queue=mail.id, state="completed", olderThanMs=0)["deleted"], "ID and key may become free")
 
 
 def test_a_bulk_preview_lists_only_the_jobs_that_will_change(mail):
