@@ -307,7 +307,8 @@ def unfinished(port):
         own.append(line)
         if len(own) == 20:
             begun()
-        if len(own) == 60:
+        # By now the broker has closed several rounds of stalled connections, and has reused their memory.
+        if len(own) == 140:
             full()
         if not going_on():
             return

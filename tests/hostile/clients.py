@@ -14,7 +14,7 @@ ATTACKS = [
     (attacks.cut_frames, 64), (attacks.length_lies, 64), (attacks.deep_and_wide, 384), (attacks.collision_keys, 384),
     (attacks.large_frames, 512), (attacks.large_batches, 512), (attacks.taken_jobs, 256), (attacks.large_acks, 256), (attacks.large_answers, 384),
     (attacks.silent, 64),
-    (attacks.never_reads, 320), (attacks.slowloris, 64), (attacks.unfinished, 384), (attacks.parked_pulls, 192),
+    (attacks.never_reads, 320), (attacks.slowloris, 64), (attacks.unfinished, 320), (attacks.parked_pulls, 192),
 ]
 
 

@@ -89,6 +89,20 @@ impl FrameDecoder {
         Some(frame)
     }
 
+    /// Removes the start of the next payload if that payload is incomplete and longer than `bytes`, and returns it with the payload's
+    /// length. The caller must read the rest of the payload itself, and then continue with the decoder.
+    pub fn take_incomplete_longer_than(&mut self, bytes: usize) -> Option<(usize, BytesMut)> {
+        self.drop_lent();
+        let payload_bytes = u32::from_be_bytes(*self.buffer.first_chunk::<FRAME_HEADER_BYTES>()?);
+        let end = FRAME_HEADER_BYTES + payload_bytes as usize;
+        if payload_bytes > FRAME_PAYLOAD_BYTES_MAX || payload_bytes as usize <= bytes || self.buffer.len() >= end {
+            return None;
+        }
+        let mut start = std::mem::take(&mut self.buffer);
+        start.advance(FRAME_HEADER_BYTES);
+        Some((payload_bytes as usize, start))
+    }
+
     /// Keeps the last payload, so that the next call returns it again.
     pub fn retain_frame(&mut self) {
         self.lent_bytes = 0;

@@ -136,6 +136,19 @@ fn a_long_payload_is_not_copied_and_keeps_nothing_else() {
 }
 
 #[test]
+fn decoding_continues_after_an_incomplete_payload_was_taken() {
+    let mut decoder = FrameDecoder::new();
+    decoder.feed(b"\0\0\0\x02ab\0\0\0\x05lon");
+    assert_eq!(decoder.take_incomplete_longer_than(1), None, "the first one is complete");
+    assert_eq!(decoder.next_frame(), NextFrame::Payload(b"ab"));
+    assert_eq!(decoder.take_incomplete_longer_than(5), None);
+    assert_eq!(decoder.take_incomplete_longer_than(4), Some((5, b"lon"[..].into())));
+    decoder.feed(b"\0\0\0\x01c\xff\0\0\0");
+    assert_eq!(decoder.next_frame(), NextFrame::Payload(b"c"));
+    assert_eq!(decoder.take_incomplete_longer_than(4), None, "it is oversized");
+}
+
+#[test]
 fn a_retained_frame_is_returned_again() {
     let mut decoder = FrameDecoder::new();
     decoder.feed(b"\0\0\0\x01a\0\0\0\x01b");

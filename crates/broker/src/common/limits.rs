@@ -47,6 +47,8 @@ pub const SHORT_BATCH_JOBS_MAX: usize = 1_000;
 pub const PARTIAL_FRAME_BYTES_MAX: usize = 256 * 1024 * 1024;
 /// The increment in which a partially received frame reserves space.
 pub const PARTIAL_FRAME_STEP_BYTES: usize = 1024 * 1024;
+/// A longer frame is received into memory maps. A heap buffer for a shorter one stays within one step, even though it grows by doubling.
+pub const MAPPED_FRAME_BYTES: usize = PARTIAL_FRAME_STEP_BYTES / 2;
 /// How long a large frame may take to arrive while others need its space. The largest frame takes 500ms on a fast network, and a tenth of
 /// that on the same machine.
 pub const PARTIAL_FRAME_GRACE: Duration = Duration::from_secs(2);

@@ -1,9 +1,12 @@
 //! Tests of one connection over a real socket, with the test acting as the core.
 
 use super::*;
-use crate::common::limits::{INBOX_BYTES_MAX, LARGE_FRAME_BYTES, MESSAGE_FRAMES_MAX, READ_BYTES, SHORT_BATCH_JOBS_MAX};
+use crate::common::limits::{
+    INBOX_BYTES_MAX, LARGE_FRAME_BYTES, MAPPED_FRAME_BYTES, MESSAGE_FRAMES_MAX, READ_BYTES, SHORT_BATCH_JOBS_MAX,
+};
 use crate::core::message::{CoreRequest, Frames};
 use crate::scheduler::mailbox::Mailbox;
+use onceover_engine::api::command::Command;
 use onceover_engine::model::ids::ConnId;
 use std::time::Duration;
 use tokio::net::TcpListener;
@@ -165,6 +168,24 @@ async fn a_large_frame_has_its_own_budget_and_keeps_its_order() {
     assert_eq!(order, [0, 1, 2]);
     assert!(arrived[1].bytes >= long.len() && arrived[1].permit.is_some());
     assert!(timeout(TIMEOUT, inbox.reserve(INBOX_BYTES_MAX - 2 * PING.len())).await.is_ok(), "short ones wait for it");
+}
+
+#[tokio::test]
+async fn a_mapped_frame_keeps_its_order_and_can_stall() {
+    let (mut socket, _inbox, mailbox) = pair(TIMEOUT).await;
+    let _line = connected(&mailbox).await;
+    let data_bytes = 3 * MAPPED_FRAME_BYTES;
+    let data = [&b"\x81\xa4data\xc6"[..], &(data_bytes as u32).to_be_bytes(), &vec![7; data_bytes]].concat();
+    let long = batch(1, &data);
+    socket.write_all(&[PING, &long, PING, &long[..2 * MAPPED_FRAME_BYTES]].concat()).await.unwrap();
+    let arrived = [frames(&mailbox).await, frames(&mailbox).await, frames(&mailbox).await];
+    let order: Vec<u64> = arrived.iter().flat_map(|frames| &frames.frames).map(|frame| frame.number).collect();
+    assert_eq!(order, [0, 1, 2]);
+    assert!(matches!(arrived[1].frames[0].request, CoreRequest::Engine(Command::PushBulk { .. })));
+    tokio::time::pause();
+    tokio::time::sleep(TIMEOUT + TIMEOUT / 2).await;
+    let Message::Problem(_, problem) = next(&mailbox).await else { panic!("the stall was not reported") };
+    assert_eq!(problem.label, "unfinished frame");
 }
 
 /// Occupies the only blocking thread. If the large frame were decoded on the network thread, it would arrive anyway.

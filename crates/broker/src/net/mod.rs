@@ -5,6 +5,7 @@ mod connection;
 pub(crate) mod handoff;
 mod in_flight;
 pub(crate) mod listener;
+mod mapped_payload;
 mod partial_frames;
 pub(crate) mod peer_process;
 mod rate_limit;

@@ -4,14 +4,15 @@
 //! budget. Large frames are decoded on a blocking thread, one at a time across the broker.
 
 use crate::common::limits::{
-    INBOX_BYTES_MAX, LARGE_FRAME_BYTES, MESSAGE_BYTES_MAX, MESSAGE_FRAMES_MAX, PROBLEM_FRAME_BYTES_MAX, READ_BYTES,
-    SHORT_BATCH_JOBS_MAX, YIELD_AFTER_BYTES,
+    INBOX_BYTES_MAX, LARGE_FRAME_BYTES, MAPPED_FRAME_BYTES, MESSAGE_BYTES_MAX, MESSAGE_FRAMES_MAX,
+    PROBLEM_FRAME_BYTES_MAX, READ_BYTES, SHORT_BATCH_JOBS_MAX, YIELD_AFTER_BYTES,
 };
 use crate::core::batch::Chunk;
 use crate::core::message::{CoreRequest, Frame, Frames, Message};
 use crate::net::connection::Session;
 use crate::net::handoff::is_redis;
 use crate::net::in_flight::InFlight;
+use crate::net::mapped_payload::MappedPayload;
 use crate::net::partial_frames::Reservation;
 use crate::net::request_filter::{RequestFilter, reject_claimed_replay};
 use crate::outbox::channel::WakeSuppressor;
@@ -23,7 +24,7 @@ use onceover_wire::decode::{Decoder, decode};
 use onceover_wire::frame::{FRAME_HEADER_BYTES, FrameDecoder, NextFrame};
 use onceover_wire::request::Decoded;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::task::{spawn_blocking, yield_now};
@@ -54,26 +55,28 @@ pub async fn read_loop(
         RequestFilter::new(Arc::clone(&session.access), Arc::clone(&session.client), session.settings.rate_limit);
     let mut forward = Forward { filter, session, in_flight, suppressor, requests: Decoder::default() };
     let mut reservation = Reservation::new(Arc::clone(&session.frame_budget), Arc::clone(backlog));
-    let (mut read_on, mut may_be_redis) = (0, session.serves_redis);
+    let mut may_be_redis = session.serves_redis;
     loop {
         reservation.reserve(decoder.waiting_bytes()).await;
+        if decoder.waiting_bytes() > READ_BYTES
+            && let Some((payload_bytes, start)) = decoder.take_incomplete_longer_than(MAPPED_FRAME_BYTES)
+        {
+            let payload = match read_mapped(&mut socket, session, &mut reservation, payload_bytes, start).await {
+                Ok(payload) => payload,
+                Err(end) => return end,
+            };
+            if forward.decode_large(|| payload.into_bytes(), &mut reservation, Instant::now()).await.is_err() {
+                return ReadEnd::Disconnected;
+            }
+            in_flight.wait_for_capacity().await;
+        }
         let silence_max = session.settings.partial_frame_timeout.filter(|_| decoder.has_partial_frame());
         let buffer = decoder.buffer();
         if buffer.capacity() - buffer.len() < READ_BYTES / 4 {
             buffer.reserve(READ_BYTES);
         }
-        let mut buffer = buffer.limit(READ_BYTES);
-        let read = socket.read_buf(&mut buffer);
-        let read = match silence_max {
-            Some(silence_max) => match timeout(silence_max, read).await {
-                Ok(read) => read,
-                Err(_elapsed) => return ReadEnd::Stalled,
-            },
-            None => read.await,
-        };
-        match read {
-            Ok(0) | Err(_) => return ReadEnd::Disconnected,
-            Ok(bytes) => read_on += bytes,
+        if let Err(end) = read_once(&mut socket, buffer.limit(READ_BYTES), silence_max).await {
+            return end;
         }
         if may_be_redis {
             let start = decoder.buffer();
@@ -87,13 +90,53 @@ pub async fn read_loop(
             Ok(true) => return ReadEnd::Unparsable,
             Err(CoreStopped) => return ReadEnd::Disconnected,
         }
-        if decoder.waiting_bytes() <= READ_BYTES {
-            read_on = 0;
-        } else if read_on >= YIELD_AFTER_BYTES {
-            read_on = 0;
+    }
+}
+
+/// Reads at least one byte.
+async fn read_once(
+    socket: &mut (impl AsyncRead + Unpin),
+    mut buffer: impl BufMut,
+    silence_max: Option<Duration>,
+) -> Result<usize, ReadEnd> {
+    let read = socket.read_buf(&mut buffer);
+    let read = match silence_max {
+        Some(silence_max) => timeout(silence_max, read).await.map_err(|_elapsed| ReadEnd::Stalled)?,
+        None => read.await,
+    };
+    match read {
+        Ok(0) | Err(_) => Err(ReadEnd::Disconnected),
+        Ok(bytes) => Ok(bytes),
+    }
+}
+
+/// Reads the rest of a payload that begins with `start`.
+async fn read_mapped(
+    socket: &mut (impl AsyncRead + Unpin),
+    session: &Session,
+    reservation: &mut Reservation,
+    payload_bytes: usize,
+    start: BytesMut,
+) -> Result<MappedPayload, ReadEnd> {
+    let out_of_memory = |error| {
+        tracing::warn!("Closing a connection: cannot allocate memory for a request of {payload_bytes} bytes: {error}");
+        ReadEnd::Disconnected
+    };
+    let mut payload = MappedPayload::new(payload_bytes, &start).map_err(out_of_memory)?;
+    drop(start);
+    let mut bytes_since_yield = 0;
+    while !payload.is_complete() {
+        if bytes_since_yield >= YIELD_AFTER_BYTES {
+            bytes_since_yield = 0;
             yield_now().await;
         }
+        reservation.reserve(FRAME_HEADER_BYTES + payload.received_bytes()).await;
+        let spare = payload.spare().map_err(out_of_memory)?;
+        let bytes = read_once(socket, spare, session.settings.partial_frame_timeout).await?;
+        payload.advance(bytes);
+        bytes_since_yield += bytes;
     }
+    Ok(payload)
 }
 
 /// Forwards decoded frames to the core.
@@ -152,8 +195,7 @@ impl Forward<'_> {
                 }
                 NextStep::LargeFrame(payload) => {
                     reserved = None;
-                    reservation.complete();
-                    self.decode_large(payload, reservation, read_at).await?;
+                    self.decode_large(|| payload, reservation, read_at).await?;
                 }
                 NextStep::NeedsPermits(bytes) => {
                     // Holding permits while waiting for more could deadlock.
@@ -205,22 +247,24 @@ impl Forward<'_> {
         Batch { frames, bytes, next_step }
     }
 
-    /// Waits for the decoding permit, decodes a large frame off the network threads, and sends it to the core.
+    /// Waits for the decoding permit, decodes a large frame off the network threads, and sends it to the core. `load` runs there too.
     async fn decode_large(
         &mut self,
-        payload: BytesMut,
+        load: impl FnOnce() -> BytesMut + Send + 'static,
         reservation: &mut Reservation,
         read_at: Instant,
     ) -> Result<(), CoreStopped> {
+        reservation.complete();
         let inbox = &self.session.inbox;
         let turn = inbox.decode_permit().await;
-        let payload_bytes = payload.len();
-        let (decoded, start) = run_blocking(move || {
+        let (decoded, start, payload_bytes) = run_blocking(move || {
+            let payload = load();
+            let payload_bytes = payload.len();
             let decoded = decode(&payload);
             let start = payload[..payload.len().min(PROBLEM_FRAME_BYTES_MAX)].to_vec();
             // Freeing this much memory is slow too.
             drop(payload);
-            (decoded, start)
+            (decoded, start, payload_bytes)
         })
         .await?;
         reservation.release();
