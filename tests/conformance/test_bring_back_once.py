@@ -151,6 +151,18 @@ def test_every_view_of_a_logged_job_says_that_it_was_brought_back(broker, librar
     contains(shown.stderr, f"already brought back as job `{back}`")
 
 
+def test_a_preview_labels_the_error_of_a_job_that_will_run_again(broker):
+    with broker.connect() as wire:
+        for _ in range(2):
+            job = push(wire, "payload", maxAttempts=2, backoff=HOUR)
+            wire.call("PULL", queue="q")
+            wire.call("FAIL", id=job, error="no stock")
+    remove = ("remove", "--port", broker.port, "--queue", "q")
+    contains(run(*remove, job, code=1).stderr, "last error: no stock")
+    states = ("--state", "waiting", "--state", "prioritized", "--state", "delayed")
+    contains(run(*remove, "--all", *states, code=1).stderr, "2 waiting, prioritized or delayed jobs", "last error: no stock")
+
+
 @on("bullmq")
 def test_a_deferred_result_does_not_name_the_owner(t):
     output = remove(t, t.server.add("q", **BULLMQ_DEFERRING))

@@ -1,6 +1,6 @@
 //! Parses a value that must be one of a few words.
 
-use onceover_backend::JobState;
+use onceover_backend::{JobState, join_list};
 
 /// The Jaro similarity above which a word is suggested. clap uses the same for commands and flags.
 const SIMILARITY_MIN: f64 = 0.7;
@@ -14,10 +14,7 @@ pub fn parse_choice<T: Copy>(setting: &str, text: &str, choices: &[(&str, T)]) -
     let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
     let scores = words.iter().map(|word| (strsim::jaro(&text.to_lowercase(), word), word));
     let closest = scores.filter(|(score, _)| *score > SIMILARITY_MIN).max_by(|a, b| a.0.total_cmp(&b.0));
-    let expected = match &words[..] {
-        [first @ .., last] if !first.is_empty() => format!("{} or {last}", first.join(", ")),
-        only => only.concat(),
-    };
+    let expected = join_list(words.iter().map(ToString::to_string), "or");
     let suggestion = closest.map(|(_, word)| format!(" Did you mean {word}?")).unwrap_or_default();
     Err(format!("{setting} must be {expected}.{suggestion}"))
 }

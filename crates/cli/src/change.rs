@@ -1,6 +1,6 @@
 //! `onceoverd retry`, `promote` and `remove`: changes one job or many.
 
-use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt, note_unsupported_filter};
+use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt, note_unsupported_filter, shown_error};
 use crate::search::{JobMatcher, Matches};
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, scan_progress};
 use onceover_actions::exact_copies::ExactCopies;
@@ -9,7 +9,7 @@ use onceover_actions::{ActionError, jobs as actions, queue_name};
 use onceover_args::jobs::ChangeOptions;
 use onceover_backend::{
     Backend, ChangeJobs, Consequence, Error, ErrorKind, Guarded, Job, JobChange, JobState, JobsQuery, Omission,
-    Outcome, Plan, Refusal, Selection, Target,
+    Outcome, Plan, Refusal, Selection, Target, join_list,
 };
 use onceover_connect::ServerUrl;
 use onceover_terminal as terminal;
@@ -138,7 +138,7 @@ fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &ChangeJobs, match
     let place = format!("in {} on {}", visible(&queue), backend.title());
     if let [job] = jobs[..] {
         note(format!("Job {} ({}) {place}", visible(&job.id), job.state.as_str()));
-        note(name_and(job, &excerpt(error_or_data(job), PROMPT_BYTES_MAX)));
+        note(name_and(job, &summary(job, PROMPT_BYTES_MAX)));
         matches.get(&job.id).and_then(Matches::describe).inspect(|matched| note(format!("The search {matched}")));
         return plan
             .targets
@@ -155,9 +155,9 @@ fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &ChangeJobs, match
         if shown == SAMPLE_JOBS_MAX || (!shown_places.insert(places.clone()) && shown >= SAMPLE_ROWS) {
             continue;
         }
-        let (place, value) = job.error.as_ref().map_or(("data", &job.data), |error| ("error", error));
-        let is_new = !places.contains(&place) && (place == "error" || !value.known_text().is_empty());
-        let summary = if is_new { excerpt(value, SAMPLE_BYTES_MAX) } else { String::new() };
+        let place = if job.error.is_some() { "error" } else { "data" };
+        let is_new = !places.contains(&place) && (place == "error" || !job.data.known_text().is_empty());
+        let summary = if is_new { summary(job, SAMPLE_BYTES_MAX) } else { String::new() };
         let matched = matches.and_then(Matches::describe).map(|text| format!(", {text}")).unwrap_or_default();
         note(
             format!("  {} ({}) {}{matched}", visible(&job.id), job.state.as_str(), name_and(job, &summary)).trim_end(),
@@ -168,6 +168,12 @@ fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &ChangeJobs, match
         note(format!("  and {} more", plan.targets.len() - shown));
     }
     actions::notes(plan).iter().for_each(note);
+}
+
+/// Returns the start of a job's error or payload. Unless the job has failed, an unlabeled error would look like its payload.
+fn summary(job: &Job, max_bytes: usize) -> String {
+    let label = if shown_error(job).is_some() && job.state != JobState::Failed { "last error: " } else { "" };
+    format!("{label}{}", excerpt(error_or_data(job), max_bytes))
 }
 
 /// Joins a job's name and the excerpt of its error or payload. Either can be empty.
@@ -196,7 +202,7 @@ fn describe(args: &ChangeOptions) -> String {
 }
 
 fn state_names(args: &ChangeOptions) -> String {
-    args.states.iter().map(|state| state.as_str()).collect::<Vec<_>>().join(" or ")
+    join_list(args.states.iter().map(|state| state.as_str().to_owned()), "or")
 }
 
 /// Returns the job if it exists and is in a selected state. Otherwise prints why not.

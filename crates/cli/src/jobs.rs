@@ -381,9 +381,14 @@ fn run_lines(detail: &JobDetail) -> Vec<String> {
     lines
 }
 
+/// Returns a job's error unless it is empty.
+pub fn shown_error(job: &Job) -> Option<&Content> {
+    job.error.as_ref().filter(|error| error.bytes() != Some(0))
+}
+
 /// Returns a job's error if it has one, otherwise its data.
 pub fn error_or_data(job: &Job) -> &Content {
-    job.error.as_ref().filter(|error| error.bytes() != Some(0)).unwrap_or(&job.data)
+    shown_error(job).unwrap_or(&job.data)
 }
 
 /// Returns a value as one line that is safe to print. A longer one is truncated, and says so.
