@@ -130,7 +130,7 @@ def test_the_removed_tab_lists_the_copy_of_an_edited_job(broker):
 
 
 @pytest.mark.parametrize("library", ["bunqueue", "bullmq"])
-def test_every_view_of_a_logged_job_says_that_it_was_brought_back(broker, library):
+def test_every_view_of_a_logged_job_says_that_it_was_brought_back_or_replayed(broker, library):
     queue = ("--port", broker.port, "--queue", "q")
     back = "a/back"
     with broker.connect() as wire, Program(SimpleNamespace(url=f"redis://127.0.0.1:{broker.port}")) as node:
@@ -149,6 +149,22 @@ def test_every_view_of_a_logged_job_says_that_it_was_brought_back(broker, librar
     shown = run("jobs", *queue, "--removed", "--id", back, **broker.activity_env)
     contains(shown.stdout, "removed, brought back")
     contains(shown.stderr, f"already brought back as job `{back}`")
+
+    def replays():
+        listed = broker.rpc({"type": "jobs", "removed": "only", "limit": 10})["rows"]
+        in_ui = next(row["removed"].get("replayedBy") for row in listed if row["removed"]["seq"] == 2)
+        return in_ui, [row.get("replayedBy") for row in rows("jobs", *queue, "--removed", **broker.activity_env) if row["id"] == "a/removed"][-1]
+
+    assert replays() == (None, None)
+    run("replay", *queue, "--add", 2, "--yes", **broker.activity_env)
+    assert replays() == (4, 4)
+    note = "Add #4 has already replayed the job."
+    assert broker.rpc({"type": "jobRecord", "id": "removed:2"})["note"] == note
+    with Mcp("mcp", "--port", str(broker.port), env=os.environ | broker.activity_env) as mcp:
+        contains(mcp.call("show_job", queue="q", id=back, removed=True)[1], "removed, brought back", "already brought back")
+        contains(mcp.call("show_job", queue="q", id="a/removed", removed=True)[1], "removed, replayed", note)
+    run("remove", *queue, "a/removed", "--yes", **broker.activity_env)
+    assert replays() == (None, None)
 
 
 def test_a_preview_labels_the_error_of_a_job_that_will_run_again(broker):

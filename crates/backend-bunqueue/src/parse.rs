@@ -99,6 +99,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
         progress: json(&job["progress"]).filter(|_| state == JobState::Active).map(Content::from),
         links: RowLinks {
             saved: None,
+            replayed_by: None,
             depends_on: job["dependsOn"].as_array().into_iter().flatten().filter_map(string).collect(),
             repeats: job["repeat"].is_object(),
             has_deferred_add: record.has_deferred_add == Some(true),

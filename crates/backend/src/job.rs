@@ -128,6 +128,8 @@ pub struct RowLinks {
     pub options: Option<ListedOptions>,
     /// Set only for the saved copy of a removed job.
     pub saved: Option<Box<crate::saved::CopyFacts>>,
+    /// For a job that a broker's add log lists as removed before it completed, the replay whose job is pending or has completed.
+    pub replayed_by: Option<u64>,
 }
 
 /// A summary of a job's options, for comparing jobs.

@@ -1,6 +1,6 @@
 //! What an Onceover broker has recorded about a job. The record is part of the job's add in the add log, so it outlives the job.
 
-use crate::{Content, Job, JobDetail, JobState, QueueName};
+use crate::{Content, Job, JobDetail, JobState, QueueName, RowLinks};
 use onceover_engine::model::job_spec::{Payload, payload_as_hex};
 use serde::{Deserialize, Serialize};
 
@@ -151,6 +151,9 @@ pub struct RecordedJob {
     pub edits: Vec<PayloadEdit>,
     /// Whether the record ends at a [gap](LogGap). A job that has the ID now may be another one.
     pub is_lost: bool,
+    /// See [`RowLinks::replayed_by`]. Only `ListAdds` sets it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replayed_by: Option<u64>,
 }
 
 impl RecordedJob {
@@ -169,6 +172,7 @@ impl RecordedJob {
             removed_at: self.removed_at,
             error: self.error.clone().map(Content::from),
             data: self.data.clone(),
+            links: RowLinks { replayed_by: self.replayed_by, ..RowLinks::default() },
             ..Job::default()
         }
     }

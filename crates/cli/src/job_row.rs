@@ -18,7 +18,7 @@ pub fn cells(job: &Job) -> [Text; 6] {
     let queue = job.queue.to_string();
     let time = job.removed_at.or(job.added_at).map(table_time).unwrap_or_default();
     let mut label = state_label(job);
-    let remarks = copy_remarks(job);
+    let remarks = removal_remarks(job);
     // A terminal cuts off a long state, but wraps the last column.
     if !remarks.is_empty() && is_interactive() {
         label = plain_state_label(job);
@@ -30,7 +30,7 @@ pub fn cells(job: &Job) -> [Text; 6] {
 
 pub fn state_label(job: &Job) -> String {
     let mut label = plain_state_label(job);
-    label.extend(copy_remarks(job).iter().map(|remark| format!(", {remark}")));
+    label.extend(removal_remarks(job).iter().map(|remark| format!(", {remark}")));
     label
 }
 
@@ -42,12 +42,14 @@ fn plain_state_label(job: &Job) -> String {
     }
 }
 
-fn copy_remarks(job: &Job) -> Vec<&'static str> {
-    let Some(saved) = &job.links.saved else { return Vec::new() };
+fn removal_remarks(job: &Job) -> Vec<&'static str> {
+    let saved = job.links.saved.as_deref();
+    let is_brought_back = saved.is_some_and(|saved| saved.brought_back_as.is_some());
     let remarks = [
-        (!saved.is_confirmed, "unconfirmed"),
-        (!saved.is_same_server, "server unverified"),
-        (saved.brought_back_as.is_some(), "brought back"),
+        (saved.is_some_and(|saved| !saved.is_confirmed), "unconfirmed"),
+        (saved.is_some_and(|saved| !saved.is_same_server), "server unverified"),
+        (is_brought_back, "brought back"),
+        (!is_brought_back && job.links.replayed_by.is_some(), "replayed"),
     ];
     remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, remark)| remark).collect()
 }

@@ -50,6 +50,8 @@ struct Line<'a> {
     removed_at: Option<i64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     saved: Option<&'a CopyFacts>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    replayed_by: Option<u64>,
     error: Option<&'a str>,
     data: Option<&'a RawValue>,
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
@@ -319,6 +321,7 @@ fn line<'a>(job: &'a Job, detail: Option<&'a JobDetail>) -> Line<'a> {
         ended_at: job.finished_at,
         removed_at: job.removed_at,
         saved: job.links.saved.as_deref(),
+        replayed_by: job.links.replayed_by,
         error: job.error.as_ref().and_then(Content::text),
         data: job.data.text().and_then(|data| serde_json::from_str(data).ok()),
         not_loaded: not_loaded(job, detail),

@@ -89,7 +89,8 @@ pub async fn find(
     }
     // The log's records can be shown even if the copies cannot be read.
     let note = link_copies(archive, queue, &mut logged).unwrap_or_else(|error| Some(error.message));
-    Ok((logged, note))
+    let replay = if let [detail] = &logged[..] { detail.job.links.replayed_by } else { None };
+    Ok((logged, note.or(replay.map(saved::text::replayed_by))))
 }
 
 /// Adds the facts of its copy to each record. Returns a note if there is only one job, and it was brought back.

@@ -183,10 +183,12 @@ impl<'a> SavedSource<'a> {
         Ok(numbers)
     }
 
-    /// Returns the add log's record of a removed job, and says whether its copy was brought back.
+    /// Returns the add log's record of a removed job, and says whether it was brought back or replayed.
     pub async fn record(self, query: BrokerQuery) -> Result<Reply, ApiError> {
         let Reply::Job(mut detail) = self.inspector.query_broker(query).await? else { return Err(unexpected_reply()) };
-        detail.note = self.mark_brought_back(&mut detail.row).unwrap_or_else(|error| Some(error.message));
+        let note = self.mark_brought_back(&mut detail.row).unwrap_or_else(|error| Some(error.message));
+        let replay = detail.row.removed.as_ref().and_then(|removal| removal.replayed_by);
+        detail.note = note.or(replay.map(text::replayed_by));
         Ok(Reply::Job(detail))
     }
 
@@ -226,6 +228,7 @@ impl<'a> SavedSource<'a> {
             seq: 0,
             is_lost: None,
             is_brought_back: saved.replayed_as.is_some().then_some(true),
+            replayed_by: None,
             copy: Some(copy),
         };
         JobRow {

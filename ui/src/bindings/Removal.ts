@@ -15,6 +15,10 @@ isLost?: boolean,
  */
 isBroughtBack?: boolean, 
 /**
+ * The add that has replayed the job's add, if its job is pending or has completed.
+ */
+replayedBy?: number, 
+/**
  * Set for a saved copy, whose `seq` is 0.
  */
 copy?: SavedCopy, };

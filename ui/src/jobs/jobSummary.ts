@@ -10,6 +10,7 @@ import { REASONS, STATES } from '../lib/words';
 export function stateWord(row: JobRow): (typeof STATES)['active'] {
   const word = STATES[row.state];
   if (row.removed?.isBroughtBack) return { ...STATES.waiting, icon: 'redo', text: 'Brought back' };
+  if (row.removed?.replayedBy) return { ...STATES.waiting, icon: 'redo', text: 'Replayed' };
   if (row.removed?.copy?.isConfirmed === false) return { ...word, icon: 'warn', color: 'warn', text: 'Unconfirmed' };
   if (row.removed && row.state === 'gone') return { ...STATES.waiting, icon: 'trash', text: 'Removed' };
   if (row.removed) return { ...word, text: `${capitalized(word.text)}, removed` };

@@ -39,7 +39,7 @@ impl Repetition {
         presence: Option<&Presence>,
         logged_replay: Option<u64>,
     ) -> Option<Repetition> {
-        let logged = logged_replay.map(|seq| format!("Add #{seq} has already replayed the job."));
+        let logged = logged_replay.map(text::replayed_by);
         let (kind, reason) = match (presence, text::replayed(saved).or(logged)) {
             (Some(Presence::Original), _) => (Kind::Original, ORIGINAL.to_owned()),
             // With a custom ID, the add's own prediction names the other job.

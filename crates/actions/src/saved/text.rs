@@ -97,6 +97,10 @@ pub fn replayed(saved: &SavedJob) -> Option<String> {
     }
 }
 
+pub fn replayed_by(seq: u64) -> String {
+    format!("Add #{seq} has already replayed the job.")
+}
+
 /// Returns what a user must know about a copy, beyond its job.
 pub fn notes(saved: &SavedJob) -> Option<String> {
     let facts = [

@@ -64,6 +64,7 @@ impl AddEntry {
             edits: self.edits(),
             omitted_runs: record.omitted_runs,
             is_lost: record.is_lost,
+            replayed_by: None,
         })
     }
 

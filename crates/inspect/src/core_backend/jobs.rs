@@ -78,6 +78,7 @@ pub(super) fn describe_with_version(core: &CoreView<'_>, job: &Job, version: Str
             origin: Some(JobOrigin { is_independent, delay_ms: job.spec.delay.0.unsigned_abs() }),
             options: None,
             saved: None,
+            replayed_by: None,
         },
     }
 }

@@ -135,7 +135,7 @@ impl Search {
             return;
         }
         if self.rows.len() < self.room {
-            self.rows.push(JobRow { found: facts.excerpt(&self.filter), ..row(entry, &facts) });
+            self.rows.push(JobRow { found: facts.excerpt(&self.filter), ..row(core, entry, &facts) });
         } else {
             self.has_more = true;
         }
@@ -190,7 +190,7 @@ pub fn former_key(key: &str) -> JobKey {
     }
 }
 
-fn row(entry: &AddEntry, facts: &JobFacts<'_>) -> JobRow {
+fn row(core: &CoreView<'_>, entry: &AddEntry, facts: &JobFacts<'_>) -> JobRow {
     let key = facts.key.map(former_key);
     let runs = entry.record.iter().flat_map(|record| &record.runs);
     JobRow {
@@ -200,6 +200,7 @@ fn row(entry: &AddEntry, facts: &JobFacts<'_>) -> JobRow {
             at,
             copy: None,
             is_brought_back: None,
+            replayed_by: core.add_log.replayed_by(entry),
             seq: entry.seq,
             is_lost: entry.is_lost().then_some(true),
         }),
@@ -212,7 +213,7 @@ pub async fn detail(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiE
     let missing = job_not_found(&id);
     let (job, row, spec, own_actions, trace, snapshot) = read_core(broker, move |core| {
         let entry = find(core, &id)?;
-        let row = row(entry, &facts(core, entry, None, None)?);
+        let row = row(core, entry, &facts(core, entry, None, None)?);
         let spec = entry.decided().map(|record| record.add.spec.clone());
         let trace = entry.trace();
         let mut can = Vec::from_iter(onceover_actions::ui::flow_replay::status(&trace));

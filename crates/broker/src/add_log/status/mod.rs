@@ -36,6 +36,15 @@ impl AddLog {
         }
     }
 
+    /// Returns the value of [`RowLinks::replayed_by`](onceover_backend::RowLinks::replayed_by) for an entry's job.
+    #[must_use]
+    pub fn replayed_by(&self, entry: &AddEntry) -> Option<u64> {
+        if entry.removed_at().is_none() || entry.job_status() == Some(AddStatus::Completed) {
+            return None;
+        }
+        self.current_statuses().verdict(entry.seq).summary().replay.filter(|replay| *replay != entry.seq)
+    }
+
     /// Copies an entry, and sets [`AddEntry::status`].
     #[must_use]
     pub fn with_status(&self, entry: &AddEntry) -> AddEntry {

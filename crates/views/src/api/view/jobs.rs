@@ -147,6 +147,10 @@ pub struct Removal {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub is_brought_back: Option<bool>,
+    /// The add that has replayed the job's add, if its job is pending or has completed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub replayed_by: Option<u64>,
     /// Set for a saved copy, whose `seq` is 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
