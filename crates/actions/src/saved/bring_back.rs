@@ -32,6 +32,7 @@ const OTHER_REPLAY: &str =
 const NEW_NODE: &str = "Redis may have had a failover since the removal.";
 const MAY_BE_ROLLED_BACK: &str =
     "If the server has lost recent writes, the job may have returned to its queue, and its work may run twice.";
+const CONCURRENT: &str = "Another command or window has just brought the job back, or is doing so now.";
 const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free, or remove the other job first.";
 const SAME_KEY: &str =
     "The copy is kept. Bring it back on its own once the key is free: on the Removed tab, or with `--removed ID`.";
@@ -146,9 +147,13 @@ impl BringBack {
         numbers: &[i64],
         queues: &mut HashMap<QueueName, QueueFacts>,
     ) -> Result<()> {
-        let present = presence::read(copies, numbers).await?;
+        let found = presence::read(copies, numbers).await?;
         for (index, number) in numbers.iter().enumerate() {
             let Some(saved) = copies.get(*number)? else { continue };
+            if found.is_outdated(&saved) {
+                self.skipped.add("concurrent", &saved, CONCURRENT);
+                continue;
+            }
             let queue = &saved.copy.job.queue;
             let backend = copies.backend(queue)?;
             let mut facts = match queues.remove(queue) {
@@ -159,7 +164,7 @@ impl BringBack {
             if index == BATCH_SIZE - 1 {
                 facts.now = backend.now().await?;
             }
-            match self.plan_job(backend, &saved, &mut facts, present.get(number)).await {
+            match self.plan_job(backend, &saved, &mut facts, found.presence.get(number)).await {
                 Err(error) if is_rejection(&error) => self.skipped.add("rejected", &saved, error.message),
                 planned => planned?,
             }
@@ -303,7 +308,7 @@ impl BringBack {
 
     pub fn summary(&self) -> String {
         match (&self.prediction, self.total()) {
-            (_, 0) if self.skipped.0.is_empty() => "No saved jobs were found. Check the queue and the ID. The copies may also have been erased, or have expired after 7 days.".to_owned(),
+            (_, 0) if self.skipped.0.is_empty() => "No saved jobs were found. Check the queue and the ID. A job has no copy if it could not be saved, or if its copy was erased or has expired after 7 days.".to_owned(),
             (_, 0) => "No job can be brought back.".to_owned(),
             (Some(prediction), 1) => format!("{prediction} {RESTORED}"),
             (_, jobs) => format!("{} will be added again. {RESTORED}", plural(jobs, "job")),

@@ -2,6 +2,7 @@
 //! had confirmed.
 
 use super::Copies;
+use onceover_activity::saved::SavedJob;
 use onceover_backend::saved::{CopyMatch, CopyRead};
 use onceover_backend::{Backend, ErrorKind, Guarded, Job, QueueName, Result, System};
 use std::collections::{BTreeMap, HashMap};
@@ -25,10 +26,27 @@ struct Lookups {
     meanings: Vec<(i64, Presence)>,
 }
 
-/// Checks one batch of copies. The result has no entry for a copy whose job is absent.
-pub(super) async fn read(copies: &Copies, numbers: &[i64]) -> Result<HashMap<i64, Presence>> {
-    let mut found = HashMap::new();
-    for (queue, Lookups { jobs, meanings }) in lookups(copies, numbers)? {
+/// The result for one batch, by the numbers of its copies.
+#[derive(Default)]
+pub(super) struct Found {
+    /// Has no entry for a copy whose job is absent.
+    pub presence: HashMap<i64, Presence>,
+    /// [`SavedJob::replays`] and [`SavedJob::replayed_as`] before the lookup.
+    replays: HashMap<i64, (i64, Option<String>)>,
+}
+
+impl Found {
+    /// Returns whether a copy has been added again since the lookup began, which therefore did not look for its new job.
+    pub fn is_outdated(&self, saved: &SavedJob) -> bool {
+        let Some((replays, replayed_as)) = self.replays.get(&saved.number) else { return false };
+        *replays != saved.replays || *replayed_as != saved.replayed_as
+    }
+}
+
+/// Checks one batch of copies.
+pub(super) async fn read(copies: &Copies, numbers: &[i64]) -> Result<Found> {
+    let mut found = Found::default();
+    for (queue, Lookups { jobs, meanings }) in lookups(copies, numbers, &mut found)? {
         let backend = copies.backend(&queue)?;
         let mut meanings = meanings.into_iter();
         let mut unread = &jobs[..];
@@ -39,7 +57,7 @@ pub(super) async fn read(copies: &Copies, numbers: &[i64]) -> Result<HashMap<i64
             unread = rest;
             for ((wanted, read), (number, meaning)) in read_jobs.iter().zip(reads).zip(meanings.by_ref()) {
                 if let Some(presence) = compare(backend, wanted, read, meaning)? {
-                    found.entry(number).or_insert(presence);
+                    found.presence.entry(number).or_insert(presence);
                 }
             }
         }
@@ -47,10 +65,11 @@ pub(super) async fn read(copies: &Copies, numbers: &[i64]) -> Result<HashMap<i64
     Ok(found)
 }
 
-fn lookups(copies: &Copies, numbers: &[i64]) -> Result<BTreeMap<QueueName, Lookups>> {
+fn lookups(copies: &Copies, numbers: &[i64], found: &mut Found) -> Result<BTreeMap<QueueName, Lookups>> {
     let mut queues: BTreeMap<QueueName, Lookups> = BTreeMap::new();
     for &number in numbers {
         let Some(saved) = copies.get(number)?.filter(|saved| saved.copy.tie.is_none()) else { continue };
+        found.replays.insert(number, (saved.replays, saved.replayed_as.clone()));
         let queue = saved.copy.job.queue.clone();
         let backend = copies.backend(&queue)?;
         let job = Job { queue: backend.queue_of_copy(&queue), ..saved.copy.job.truncated(0) };
