@@ -1,6 +1,7 @@
 <!-- @component What can be done with the selected rows, in a strip below them: rows do not move when it comes. -->
 <script lang="ts" generics="Row">
   import { count } from '../lib/format';
+  import { handsOverFocus } from '../lib/listFocus';
   import { live } from '../lib/live.svelte';
   import { bulkLabel, forMany, type RowAction } from '../lib/rowActions.svelte';
   import type { Selection } from '../lib/selection.svelte';
@@ -27,7 +28,14 @@
   });
 </script>
 
-<div class="strip" role="region" aria-label="Selection" data-testid="{testid}.bulk" bind:offsetHeight={height}>
+<div
+  class="strip"
+  role="region"
+  aria-label="Selection"
+  data-testid="{testid}.bulk"
+  bind:offsetHeight={height}
+  {@attach handsOverFocus}
+>
   <span class="num" role="status">
     <b>{selection.all ? (selection.counted ? `All ${n} matches` : 'All matches') : `${n} selected`}</b>{#if split}<span
         class="t2">&nbsp;({split})</span

@@ -7,9 +7,9 @@
   import { untrack, type Snippet } from 'svelte';
   import { settings, rowHeight } from '../lib/settings.svelte';
   import type { ColumnChoice } from '../lib/columns.svelte';
-  import { pressOnCurrentRow, provideCurrentRow } from '../lib/currentRow.svelte';
+  import { isRowShortcut, pressOnCurrentRow, provideCurrentRow } from '../lib/currentRow.svelte';
   import { focusDrawer, registerList } from '../lib/listFocus';
-  import type { RowAction } from '../lib/rowActions.svelte';
+  import { pressOnSelection, type RowAction } from '../lib/rowActions.svelte';
   import type { Selection } from '../lib/selection.svelte';
   import {
     CELL_PADDING,
@@ -226,9 +226,19 @@
     else if (((event.shiftKey && event.key === 'F10') || event.key === 'ContextMenu') && row) menuOnActive(row);
     else if (plain && move(event)) void 0;
     else if (select(event, row)) void 0;
-    else if (!pressOnCurrentRow(event)) return;
+    else if (!pressOnSelected(event, row) && !pressOnCurrentRow(event)) return;
     event.preventDefault();
     event.stopPropagation();
+  }
+
+  /** A shortcut applies to the selected rows, unless only the active row is selected. */
+  function pressOnSelected(event: KeyboardEvent, row: Row | undefined): boolean {
+    const { selection, actions = [], total } = p;
+    if (!selection?.any || !isRowShortcut(event)) return false;
+    if (row && !selection.isMany(total) && selection.has(p.rowKey(row))) return false;
+    // The selected rows still answer the previous query.
+    if (p.stale) return true;
+    return pressOnSelection(actions, event, selection, total);
   }
 
   function openByKeyboard(row: Row) {

@@ -334,7 +334,7 @@
       rowAttrs={p.rowAttrs}
       nameOf={p.nameOf}
       actions={p.actions}
-      {selection}
+      selection={p.actions.some((action) => action.bulk) ? selection : undefined}
       {choice}
       ready={p.pager.ready || filterError !== null || !live.connected}
       stale={isStale}

@@ -3,6 +3,7 @@
   import { Dialog } from 'bits-ui';
   import type { Snippet } from 'svelte';
   import Icon from '../components/Icon.svelte';
+  import { recoverFocus } from '../lib/listFocus';
   import { toasts } from '../lib/toasts.svelte';
   import DialogStatus from './DialogStatus.svelte';
 
@@ -103,6 +104,7 @@
         data-testid={testid}
         onInteractOutside={keepOpen}
         onEscapeKeydown={protectEdits}
+        onCloseAutoFocus={() => setTimeout(() => void recoverFocus())}
         onOpenAutoFocus={(event) => {
           if (!focus) return;
           event.preventDefault();

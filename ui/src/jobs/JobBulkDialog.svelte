@@ -38,7 +38,7 @@
   const verb = $derived(wording(possible));
 
   function wording(number: number): string {
-    const jobs = plural(number, 'job');
+    const jobs = seen ? plural(number, 'job') : 'jobs';
     if (bulk.action === 'retry') return `Retry ${jobs}`;
     return bulk.action === 'promote' ? `Run ${jobs} now` : `Remove ${jobs}`;
   }

@@ -40,9 +40,11 @@ export function provideCurrentRow<Row>(source: keyof typeof rows, subject: () =>
   });
 }
 
+export const isRowShortcut = (event: KeyboardEvent): boolean => singleKey(event) || event.key === 'Delete';
+
 /** Runs the current row's action for a key press. Returns whether the key is one of the row's shortcuts. */
 export function pressOnCurrentRow(event: KeyboardEvent): boolean {
-  return (singleKey(event) || event.key === 'Delete') && (currentRow()?.press(event) ?? false);
+  return isRowShortcut(event) && (currentRow()?.press(event) ?? false);
 }
 
 function commandsOf<Row>({ row, actions }: RowSubject<Row>): RowCommand[] {

@@ -26,6 +26,15 @@ export function focusList(): void {
   if (!document.querySelector('[role="dialog"][data-state="open"]')) list?.focusOnly();
 }
 
+/** Focuses the list if the focused control has just disappeared. */
+export async function recoverFocus(): Promise<void> {
+  await tick();
+  if (document.activeElement === document.body) focusList();
+}
+
+/** An attachment for a control that can disappear while it has the focus. */
+export const handsOverFocus = () => () => void recoverFocus();
+
 /** Focuses the drawer as soon as it is rendered. */
 export async function focusDrawer(): Promise<void> {
   await tick();

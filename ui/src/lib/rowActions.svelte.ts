@@ -113,3 +113,16 @@ export function pressOn<Row>(actions: RowAction<Row>[], event: KeyboardEvent, ro
   if (offBecause(action, row) === null) action.run?.(row);
   return true;
 }
+
+/** Runs the bulk action of a key press. Returns whether the key has one, even if it does not apply to the selected rows. */
+export function pressOnSelection<Row>(
+  actions: RowAction<Row>[],
+  event: KeyboardEvent,
+  selection: Selection<Row>,
+  total: number,
+): boolean {
+  const matching = actions.filter((action) => action.bulk && isKeyOf(action.key, event));
+  const [action] = forMany(matching, selection, total);
+  if (action && (live.canAct || !action.changes)) action.bulk?.run(selection);
+  return matching.length > 0;
+}

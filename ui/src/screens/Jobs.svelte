@@ -29,6 +29,7 @@
   import { JOBS_FIELDS } from '../lib/filter';
   import { queueText, queueWidth } from '../lib/libraries.svelte';
   import { listFilter } from '../lib/listFilter';
+  import { handsOverFocus } from '../lib/listFocus';
   import { ask, live } from '../lib/live.svelte';
   import { Pager } from '../lib/pager.svelte';
   import { queueLabel } from '../lib/queueId';
@@ -120,7 +121,7 @@
     },
     entered: { label: 'Failed', width: 100, align: 'right', drop: 5, sort: 'failed' },
     reason: { label: 'Reason', title: 'Failure reason', width: 150, off: true, drop: 9 },
-    removed: { label: 'Removed', width: 100, align: 'right', drop: 8 },
+    removed: { label: 'Removed', width: 100, align: 'right', drop: 1 },
     created: { label: 'Created', width: 100, align: 'right', drop: 8, sort: 'created' },
     size: {
       label: 'Payload',
@@ -236,10 +237,17 @@
       class="btn"
       type="button"
       data-testid="jobs.eraseCopies"
+      {@attach handsOverFocus}
       onclick={() => eraseCopies(queue || null, change || null)}>Erase copies…</button
     >
     {#if pager.last?.canBringBack}
-      <button class="btn" type="button" data-testid="jobs.bringBackLast" onclick={() => bringBack(last)}>
+      <button
+        class="btn"
+        type="button"
+        data-testid="jobs.bringBackLast"
+        {@attach handsOverFocus}
+        onclick={() => bringBack(last)}
+      >
         <Icon name="redo" size={16} />{change ? 'Bring back all…' : 'Bring back last removal…'}
       </button>
     {/if}

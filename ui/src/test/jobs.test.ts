@@ -133,6 +133,28 @@ it('many jobs are removed only after a question, and those left alone are listed
   expect(within(list).getByTestId('leftAlone.item').textContent).toContain('It is active');
 });
 
+it('a shortcut applies to the selected rows, and not to the active row', async () => {
+  const { user, rows } = await open();
+  await user.click(within(rows[1]!).getByTestId('jobs.check'));
+  screen.getByTestId('jobs.table').focus();
+  await user.keyboard('{Home}{Delete}');
+  await screen.findByTestId('jobs.bulk.dialog');
+  expect(host.sent('jobsPreview')).toEqual([
+    { type: 'jobsPreview', action: 'remove', jobs: { by: 'ids', ids: [waiting.id] } },
+  ]);
+});
+
+it('the list takes the focus when the selection bar disappears', async () => {
+  await confirmRemoval();
+  await waitFor(() => expect(document.activeElement).toBe(screen.getByTestId('jobs.table')));
+});
+
+it('removed jobs cannot be selected, because no action applies to several', async () => {
+  location.hash = '#/jobs?state=removed';
+  await open();
+  expect(screen.queryByTestId('jobs.check')).toBeNull();
+});
+
 async function confirmRemoval() {
   const { user, rows } = await open();
   for (const row of rows) await user.click(within(row).getByTestId('jobs.check'));
