@@ -120,13 +120,55 @@ def test_a_replay_of_a_deferred_add_counts(broker):
     contains(run(*replay, "--removed", "deferred:k", code=3, **broker.activity_env).stderr, "Add #3 has already replayed")
 
 
-def test_the_removed_tab_lists_the_copy_of_an_edited_job(broker):
-    with broker.connect() as wire:
-        edited, _ = (push(wire, "original") for _ in range(2))
-        wire.call("Update", id=edited, data={"v": "edited"})
-    broker.rpc({"type": "drainQueue", "queue": "q"})
-    listed = broker.rpc({"type": "jobs", "removed": "only", "limit": 10})["rows"]
-    assert [row["id"] for row in listed if row["removed"].get("copy")] == [edited]
+@pytest.mark.parametrize("library", ["bunqueue", "bullmq"])
+def test_a_copy_is_listed_instead_of_a_record_that_cannot_bring_its_job_back(broker, library):
+    queue = ("--port", broker.port, "--queue", "q")
+    values = {"large": "x" * 300_000, "edited": "original", "plain": "plain"}
+    with broker.connect() as wire, Program(SimpleNamespace(url=f"redis://127.0.0.1:{broker.port}")) as node:
+        for job, value in values.items():
+            if library == "bunqueue":
+                push(wire, value, jobId=job)
+            else:
+                node.ask("send", "bullmq6", "bull", "q", data={"v": value}, options={"jobId": job})
+        if library == "bunqueue":
+            wire.call("Update", id="edited", data={"v": "edited"})
+        else:
+            node.ask("update", "bullmq6", "bull", "q", id="edited", data={"v": "edited"})
+    run("remove", *queue, "--all", "--state", "waiting", "--yes", **broker.activity_env)
+    for selected in (None, "q" if library == "bunqueue" else "q@bullmq"):
+        page = broker.rpc({"type": "jobs", "queue": selected, "removed": "only", "limit": 10})
+        listed = sorted((row["id"].split("/")[-1], "copy" in row["removed"]) for row in page["rows"])
+        assert (listed, page["total"], page["removed"]) == ([("edited", True), ("large", True), ("plain", False)], 3, 3)
+        assert broker.rpc({"type": "jobs", "queue": selected, "removed": "hide", "limit": 10})["removed"] == 3
+    listed = rows("jobs", *queue, "--removed", **broker.activity_env)
+    assert sorted((row["id"], row["data"]["v"]) for row in listed) == sorted((values | {"edited": "edited"}).items())
+
+    record = broker.rpc({"type": "jobRecord", "id": "removed:1"})
+    assert record["data"]["bytes"] > 300_000
+    assert [status["allowed"] for status in record["can"] if status["action"] == "replay"] == [False]
+    contains(run("replay", *queue, "large", code=3, **broker.activity_env).stderr, "put --removed before the ID")
+    contains(run("replay", *queue, "--add", 2, code=1).stderr, "payload was edited later")
+    run("jobs", *queue, "--removed", "--erase", "--yes", **broker.activity_env)
+    assert broker.rpc({"type": "jobs", "removed": "only", "limit": 10})["total"] == 3
+    for job, is_replayable in (("large", False), ("plain", True)):
+        assert ("--add" in run("replay", *queue, "--removed", job, code=3, **broker.activity_env).stderr) == is_replayable
+
+
+@on("bullmq")
+def test_a_job_that_comes_back_during_a_preview_is_not_repeated(t):
+    job = t.server.add("q", {"v": "saved"})
+    remove(t, job)
+    command = in_queue(t, "replay", "--change", copies(t.address)[0]["saved"]["change"], "--yes")
+    races = []
+
+    def bring_back(chunk):
+        if not races and f"bull:q:{job}".encode() in chunk:
+            races.append(chunk)
+            run(*command)
+
+    t.proxy.on_request = bring_back
+    contains(run(*command, "--again", code=3).stderr, "has just brought the job back")
+    assert payloads(t) == ["saved"]
 
 
 @pytest.mark.parametrize("library", ["bunqueue", "bullmq"])

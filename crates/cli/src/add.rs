@@ -67,7 +67,7 @@ pub async fn replay(
             Ok(detail) => Ok(adds::plan_replay(backend, &detail.job, data.as_deref()).await?),
             Err(error) => {
                 let code = exit_code(error)?;
-                if let Some(seq) = adds::newest_creator(backend, &args.queue, id).await
+                if let Some(seq) = adds::replayable_creator(backend, &args.queue, id, data.as_deref()).await
                     && let Some(command) = replay_command(address, &args.queue, &seq.to_string(), data.as_deref())
                 {
                     note(format!("Add #{seq} created the last job with this ID. To replay that add:\n  {command}"));

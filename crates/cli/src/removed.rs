@@ -163,11 +163,18 @@ impl Pages<Job> for RemovedPages {
             let page = log.next().await?;
             self.omissions = log.omissions();
             if let Some(mut page) = page {
-                for job in page.rows.iter_mut().filter(|job| job.data.is_loaded()) {
-                    for copy in saved::copies_of_logged(&self.copies.archive, &self.copies.selection, job)? {
-                        self.listed.insert(copy.number);
-                        job.links.saved = copy.row().links.saved;
+                let Copies { archive, selection, .. } = &self.copies;
+                for mut job in std::mem::take(&mut page.rows) {
+                    if job.data.is_loaded() {
+                        for copy in saved::copies_of_logged(archive, selection, &job)? {
+                            self.listed.insert(copy.number);
+                            job.links.saved = copy.row().links.saved;
+                        }
+                    } else if saved::has_copy_of_logged(archive, selection, &job)? {
+                        // The copy has the whole payload, and is listed instead.
+                        continue;
                     }
+                    page.rows.push(job);
                 }
                 return Ok(Some(page));
             }

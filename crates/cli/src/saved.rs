@@ -114,7 +114,8 @@ pub async fn bring_back(
         recorder.inspect(|recorder| recorder.explain_refusal(&reason));
         if plan.already_back + plan.left_out() == 0
             && let Some(id) = &args.id
-            && let Some(seq) = adds::newest_creator(server, queue, id).await
+            && let Ok((named, _)) = server.for_change(queue).await
+            && let Some(seq) = adds::replayable_creator(&named.backend, &named.queue, id, None).await
         {
             note(format!(
                 "Add #{seq} created the last job with this ID. To replay that add, pass --add {seq} instead."

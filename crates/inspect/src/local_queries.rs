@@ -5,6 +5,7 @@ use crate::admin::queues;
 use crate::admin::schedules;
 use crate::jobs::removed;
 use crate::query::core_access::read_core;
+use crate::saved_list::Overlap;
 use crate::server::merge::{self, List, PerSource};
 use crate::server::{Databases, combine};
 use onceover_actions::why::search_result;
@@ -18,6 +19,7 @@ use onceover_views::query::limits::PAGE_ROWS_MAX;
 use onceover_views::rows::add::client_name;
 use onceover_views::rows::values::split_qualified_id;
 use onceover_views::text::words::chip;
+use std::sync::Arc;
 
 pub(crate) fn system_of(queue: &str) -> QueueSystem {
     QueueSystem::split_local_id(queue).0
@@ -39,9 +41,6 @@ impl Inspector {
         }
         let system = match query {
             QueueQuery::Keys(query) => return Box::pin(self.merged(&query)).await.map(Reply::Keys),
-            QueueQuery::Jobs(query @ JobsQuery { removed: Some(_), .. }) => {
-                return Box::pin(self.with_removed(query)).await;
-            }
             QueueQuery::Jobs(query @ JobsQuery { queue: None, .. }) => {
                 return Box::pin(self.merged(&query)).await.map(Reply::Jobs);
             }
@@ -170,7 +169,12 @@ impl Inspector {
         Ok(merge::join::<L>(pages, next.encode(), notes, &order))
     }
 
-    async fn with_removed(&self, query: JobsQuery) -> Result<Reply, ApiError> {
+    /// Answers a query that asks for the add log's removed jobs or their number.
+    pub(crate) async fn with_removed(&self, mut query: JobsQuery, overlap: Arc<Overlap>) -> Result<Reply, ApiError> {
+        let Ok(server) = self.local_server() else { return self.query_part(Bunqueue, QueueQuery::Jobs(query)).await };
+        if let Some(queue) = &mut query.queue {
+            *queue = server.resolve(queue).await?;
+        }
         let existing = removed::existing_query(&query);
         let page = match &existing.queue {
             Some(queue) => {
@@ -179,7 +183,7 @@ impl Inspector {
             }
             None => self.merged(&existing).await?,
         };
-        removed::complete(self.local_server()?.broker(), query, page).await.map(Reply::Jobs)
+        removed::complete(server.broker(), query, overlap, page).await.map(Reply::Jobs)
     }
 
     async fn all_queues(&self) -> Result<Reply, ApiError> {

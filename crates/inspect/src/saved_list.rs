@@ -27,8 +27,17 @@ use std::sync::Arc;
 /// The bytes of copies that one request searches.
 const SEARCH_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
-/// The numbers of the copies whose jobs the add log lists too, with a hash of what they were computed from.
-pub(crate) type LoggedCopies = Arc<Mutex<(u64, Arc<HashSet<i64>>)>>;
+/// The removed jobs that have both a copy and a record in the add log. Only one of the two is listed.
+#[derive(Default)]
+pub(crate) struct Overlap {
+    /// The numbers of the copies to leave out. Their records have the whole payload, and also the runs.
+    copies: HashSet<i64>,
+    /// The sequence numbers of the records to leave out, because a replay of their adds would lack the payload or lose an edit.
+    pub records: HashSet<u64>,
+}
+
+/// The last overlap, with a hash of what it was computed from.
+pub(crate) type LoggedCopies = Arc<Mutex<(u64, Arc<Overlap>)>>;
 
 #[derive(Default)]
 struct Found {
@@ -41,6 +50,7 @@ struct Found {
     total: Option<u64>,
     last_change: Option<String>,
     can_bring_back: Option<bool>,
+    overlap: Arc<Overlap>,
 }
 
 impl<'a> SavedSource<'a> {
@@ -60,6 +70,7 @@ impl<'a> SavedSource<'a> {
             rest.limit = if found.next.is_some() { 0 } else { rest.limit.saturating_sub(found.rows.len() as u32) };
             let reply = match self.connection {
                 Some(connection) => connection.handle(Request::QueueQuery(QueueQuery::Jobs(rest)), None).await?,
+                None if has_log => Box::pin(self.inspector.with_removed(rest, found.overlap)).await?,
                 None => self.inspector.query_queues(QueueQuery::Jobs(rest)).await?,
             };
             let Reply::Jobs(mut page) = reply else { return Err(unexpected_reply()) };
@@ -99,8 +110,9 @@ impl<'a> SavedSource<'a> {
             selection = self.open(selection).await?.selection;
         }
         let copies = self.archive.count(&selection).map_err(storage)?;
-        let logged = self.logged_copies(&selection, copies).await?;
-        let mut found = Found { in_queue: copies.saturating_sub(logged.len() as u64), ..Found::default() };
+        let overlap = self.overlap(&selection, copies).await?;
+        let in_queue = copies.saturating_sub(overlap.copies.len() as u64);
+        let mut found = Found { in_queue, overlap, ..Found::default() };
         if is_shown {
             found.last_change =
                 self.archive.page(&selection, i64::MAX).map_err(storage)?.first().map(|job| job.change.clone());
@@ -108,18 +120,12 @@ impl<'a> SavedSource<'a> {
                 let last = Selection { change: found.last_change.clone(), ..selection.clone() };
                 found.can_bring_back = Some(self.archive.can_bring_back(&last).map_err(storage)?);
             }
-            self.read_rows(query, &selection, &logged, &mut found).await?;
+            self.read_rows(query, &selection, &mut found).await?;
         }
         Ok(found)
     }
 
-    async fn read_rows(
-        self,
-        query: &JobsQuery,
-        selection: &Selection,
-        logged: &HashSet<i64>,
-        found: &mut Found,
-    ) -> Result<(), ApiError> {
+    async fn read_rows(self, query: &JobsQuery, selection: &Selection, found: &mut Found) -> Result<(), ApiError> {
         let filter = parse_filter(query)?;
         let now = self.rows()?.snapshot().now;
         found.total = (filter.is_empty() && query.state.is_none()).then_some(found.in_queue);
@@ -146,7 +152,7 @@ impl<'a> SavedSource<'a> {
                 let queue = saved.copy.job.queue.id();
                 let facts = job_facts(&saved.copy.job, Queue::local(&queue, |_| false), now);
                 let has_state = query.state.is_none_or(|state| state == backend_state_view(facts.state));
-                if has_state && !logged.contains(&saved.number) && filter.accepts(&facts) {
+                if has_state && !found.overlap.copies.contains(&saved.number) && filter.accepts(&facts) {
                     found.rows.push(JobRow { found: facts.excerpt(&filter), ..self.row(&saved, &facts) });
                 }
             }
@@ -154,20 +160,15 @@ impl<'a> SavedSource<'a> {
         }
     }
 
-    /// Returns the copies to leave out, because the add log has their jobs with the whole payload, and also their runs. An edited job
-    /// keeps its copy, because a replay of its add would lose the edit.
-    async fn logged_copies(self, selection: &Selection, copies: u64) -> Result<Arc<HashSet<i64>>, ApiError> {
+    async fn overlap(self, selection: &Selection, copies: u64) -> Result<Arc<Overlap>, ApiError> {
         if self.connection.is_some() || selection.change.is_some() {
             return Ok(Arc::default());
         }
         let queues: Vec<String> = selection.queues.iter().map(|queue| queue.name.name.clone()).collect();
-        let (known, numbers) = self.inspector.saved.logged.lock().clone();
+        let (known, overlap) = self.inspector.saved.logged.lock().clone();
         let changed = read_core(self.inspector.broker()?, move |core| {
             let may_have_copy = |entry: &&AddEntry| {
-                entry
-                    .record
-                    .as_ref()
-                    .is_some_and(|record| record.state != JobState::Completed && record.edited_data.is_none())
+                entry.record.as_ref().is_some_and(|record| record.state != JobState::Completed)
                     && queues.iter().any(|queue| entry.queue() == Some(queue.as_str()))
             };
             let entries: Vec<&AddEntry> = core.add_log.removed_before(u64::MAX).filter(may_have_copy).collect();
@@ -175,12 +176,22 @@ impl<'a> SavedSource<'a> {
                 onceover_backend::hash_of(&(&queues, copies, entries.len(), entries.first().map(|entry| entry.seq)));
             (version != known).then(|| (version, entries.into_iter().cloned().collect::<Vec<AddEntry>>()))
         });
-        let Some((version, entries)) = changed.await? else { return Ok(numbers) };
-        let jobs = entries.iter().filter_map(|entry| Some(entry.recorded_job()?.to_job()));
-        let jobs: Vec<Job> = jobs.filter(|job| job.data.is_loaded()).collect();
-        let numbers = Arc::new(self.archive.numbers_of(selection, &jobs).map_err(storage)?);
-        *self.inspector.saved.logged.lock() = (version, Arc::clone(&numbers));
-        Ok(numbers)
+        let Some((version, entries)) = changed.await? else { return Ok(overlap) };
+        let mut replayable = Vec::new();
+        let mut records = HashSet::new();
+        for entry in &entries {
+            let Some(job) = entry.recorded_job().map(|recorded| recorded.to_job()) else { continue };
+            let is_edited = entry.record.as_ref().is_some_and(|record| record.edited_data.is_some());
+            if job.data.is_loaded() && !is_edited {
+                replayable.push(job);
+            } else if saved::has_copy_of_logged(self.archive, selection, &job)? {
+                records.insert(entry.seq);
+            }
+        }
+        let copies = self.archive.numbers_of(selection, &replayable).map_err(storage)?;
+        let overlap = Arc::new(Overlap { copies, records });
+        *self.inspector.saved.logged.lock() = (version, Arc::clone(&overlap));
+        Ok(overlap)
     }
 
     /// Returns the add log's record of a removed job, and says whether it was brought back or replayed.

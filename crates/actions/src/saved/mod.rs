@@ -104,6 +104,16 @@ pub fn copies_of_logged(archive: &Archive, selection: &Selection, job: &Job) -> 
     Ok(copies)
 }
 
+/// Returns whether [`copies_of_logged`] finds a copy, without loading its payload.
+pub fn has_copy_of_logged(archive: &Archive, selection: &Selection, job: &Job) -> Result<bool> {
+    for number in archive.numbers_of(selection, std::slice::from_ref(job)).map_err(storage)? {
+        if archive.count(&Selection { number: Some(number), ..selection.clone() }).map_err(storage)? > 0 {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 pub fn detail(saved: &SavedJob) -> JobDetail {
     JobDetail::of_removed(saved.row(), saved.copy.options.as_str().into())
 }

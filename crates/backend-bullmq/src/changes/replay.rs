@@ -73,10 +73,10 @@ pub async fn logged(servers: &Servers, selection: LogSelection<'_>) -> Result<Ve
         return Ok(Vec::new());
     }
     let mut found: Vec<OriginalAdd> = add_log::select(servers, selection).await?.iter().filter_map(of_logged).collect();
-    if let (LogSelection::CreatorOf(job), [add]) = (selection, &mut found[..])
-        && !job.may_have_data_of(&Job { data: add.request.job.data.as_str().into(), ..Job::default() })
-    {
-        add.caveats.push(Caveat::EditedLater);
+    if let (LogSelection::CreatorOf(job), [add]) = (selection, &mut found[..]) {
+        // The job itself also shows an edit during a run, and one that was reverted.
+        let is_edited = !job.may_have_data_of(&Job { data: add.request.job.data.as_str().into(), ..Job::default() });
+        add.caveats = Vec::from_iter(is_edited.then_some(Caveat::EditedLater));
     }
     Ok(found)
 }
@@ -95,6 +95,9 @@ fn of_logged(add: &Add) -> Option<OriginalAdd> {
     found.request.seq = add.seq();
     found.request.is_bullmq = add.trace.library.is_some_and(|library| library.system == System::BullMq);
     found.request.status.clone_from(&add.trace.status);
+    if add.trace.job.as_ref().is_some_and(|job| job.is_edited) {
+        found.caveats.push(Caveat::EditedLater);
+    }
     found.refusal = found
         .refusal
         .or(add.trace.is_in_flow.then_some(Refusal::InFlow))

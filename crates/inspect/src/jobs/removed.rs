@@ -2,6 +2,7 @@
 
 use crate::jobs::detail::job_not_found;
 use crate::query::core_access::{read_core, run_search};
+use crate::saved_list::Overlap;
 use onceover_actions::ui::Snapshot;
 use onceover_actions::ui::details::job::{OpenedJob, describe};
 use onceover_actions::ui::details::job_values::JobValues;
@@ -21,9 +22,12 @@ use onceover_views::rows::values::{Data, Id, Queue, split_qualified_id};
 use onceover_views::text::options::options;
 use onceover_views::text::words::backend_state_view;
 use std::cell::Cell;
+use std::sync::Arc;
 
 /// Starts the cursor of a list, or the ID of a job, that goes by an add's sequence number.
 pub const PREFIX: &str = "removed:";
+const TRUNCATED: &str =
+    "The payload was too large for the add log. If the job has a saved copy, the Removed tab lists it.";
 
 /// Returns the query for the jobs that exist. If none of them is listed any more, it only counts them.
 pub fn existing_query(query: &JobsQuery) -> JobsQuery {
@@ -42,7 +46,12 @@ fn is_past_existing(query: &JobsQuery) -> bool {
 }
 
 /// Adds the removed jobs to the page that [`existing_query`] has returned.
-pub async fn complete(broker: &BrokerHandle, query: JobsQuery, mut page: JobsPage) -> Result<JobsPage, ApiError> {
+pub async fn complete(
+    broker: &BrokerHandle,
+    query: JobsQuery,
+    overlap: Arc<Overlap>,
+    mut page: JobsPage,
+) -> Result<JobsPage, ApiError> {
     let cursor = query.after.as_deref().and_then(|after| after.strip_prefix(PREFIX)).map(str::parse).transpose();
     let cursor = cursor.map_err(|_| bad_request("after: invalid cursor for this list"))?.unwrap_or(u64::MAX);
     if is_past_existing(&query) {
@@ -56,6 +65,7 @@ pub async fn complete(broker: &BrokerHandle, query: JobsQuery, mut page: JobsPag
     let search = Search {
         filter: parse_filter(&query)?,
         query,
+        overlap,
         cursor,
         room,
         scanned_to: Some(u64::MAX),
@@ -82,6 +92,7 @@ pub async fn complete(broker: &BrokerHandle, query: JobsQuery, mut page: JobsPag
 /// Counts all matches, and collects those of one page.
 struct Search {
     query: JobsQuery,
+    overlap: Arc<Overlap>,
     filter: Filter<Field>,
     /// The page starts below this sequence number.
     cursor: u64,
@@ -99,7 +110,7 @@ impl Search {
         let Some(before) = self.scanned_to.take() else { return self };
         let is_hidden = self.query.removed == Some(RemovedJobs::Hide);
         if is_hidden && self.query.queue.is_none() {
-            self.in_queue = core.add_log.removed_count() as u64;
+            self.in_queue = core.add_log.removed_count().saturating_sub(self.overlap.records.len()) as u64;
             return self;
         }
         let budget = Cell::new(SEARCH_BYTES_MAX);
@@ -108,7 +119,9 @@ impl Search {
                 self.scanned_to = Some(entry.seq + 1);
                 break;
             }
-            if self.query.queue.as_deref().is_some_and(|queue| entry.queue() != Some(queue)) {
+            if self.query.queue.as_deref().is_some_and(|queue| entry.queue() != Some(queue))
+                || self.overlap.records.contains(&entry.seq)
+            {
                 continue;
             }
             self.in_queue += 1;
@@ -222,6 +235,8 @@ pub async fn detail(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiE
                 Action::Replay,
                 Some("The job belongs to a flow. Replay the whole flow instead.".to_owned()),
             ));
+        } else if entry.is_truncated() {
+            can.push(ActionStatus::new(Action::Replay, Some(TRUNCATED.to_owned())));
         }
         Some((entry.recorded_job()?, row, spec, can, trace, Snapshot { revision: core.revision, now: core.now.0 }))
     })

@@ -63,7 +63,10 @@ impl JobValues {
             errors.push(JobError { attempt, at: recorded.finished_at, message, stack: String::new() });
         }
         errors.reverse();
-        let complete = |value: &Content| Text { complete: true, ..text(&text_or_size(value).as_ref().into()) };
+        let complete = |value: &Content| {
+            let shown = text(&text_or_size(value).as_ref().into());
+            Text { complete: true, bytes: value.bytes().unwrap_or(shown.bytes), ..shown }
+        };
         let values = JobValues::from_json(detail);
         JobValues {
             data: if recorded.data.is_loaded() { values.data } else { complete(&recorded.data) },
