@@ -140,11 +140,13 @@ def test_a_copy_is_listed_instead_of_a_record_that_cannot_bring_its_job_back(bro
         listed = sorted((row["id"].split("/")[-1], "copy" in row["removed"]) for row in page["rows"])
         assert (listed, page["total"], page["removed"]) == ([("edited", True), ("large", True), ("plain", False)], 3, 3)
         assert broker.rpc({"type": "jobs", "queue": selected, "removed": "hide", "limit": 10})["removed"] == 3
+    assert len(broker.rpc({"type": "jobs", "removed": "append", "filter": "id:edited", "limit": 10})["rows"]) == 1
     listed = rows("jobs", *queue, "--removed", **broker.activity_env)
     assert sorted((row["id"], row["data"]["v"]) for row in listed) == sorted((values | {"edited": "edited"}).items())
 
     record = broker.rpc({"type": "jobRecord", "id": "removed:1"})
     assert record["data"]["bytes"] > 300_000
+    contains(record["note"], "too large for the add log")
     assert [status["allowed"] for status in record["can"] if status["action"] == "replay"] == [False]
     contains(run("replay", *queue, "large", code=3, **broker.activity_env).stderr, "put --removed before the ID")
     contains(run("replay", *queue, "--add", 2, code=1).stderr, "payload was edited later")

@@ -3,9 +3,8 @@
 use crate::Inspector;
 use crate::admin::queues;
 use crate::admin::schedules;
-use crate::jobs::removed;
+use crate::jobs::removed::{self, Overlap};
 use crate::query::core_access::read_core;
-use crate::saved_list::Overlap;
 use crate::server::merge::{self, List, PerSource};
 use crate::server::{Databases, combine};
 use onceover_actions::why::search_result;

@@ -1,6 +1,6 @@
 //! Shows saved copies on the Removed tab and in the job drawer. On the local broker, they come before the add log's records.
 
-use crate::jobs::removed::existing_query;
+use crate::jobs::removed::{Overlap, existing_query};
 use crate::local_queries::unexpected_reply;
 use crate::query::core_access::read_core;
 use crate::saved_jobs::{PREFIX, SavedSource};
@@ -26,15 +26,6 @@ use std::sync::Arc;
 
 /// The bytes of copies that one request searches.
 const SEARCH_BYTES_MAX: u64 = 64 * 1024 * 1024;
-
-/// The removed jobs that have both a copy and a record in the add log. Only one of the two is listed.
-#[derive(Default)]
-pub(crate) struct Overlap {
-    /// The numbers of the copies to leave out. Their records have the whole payload, and also the runs.
-    copies: HashSet<i64>,
-    /// The sequence numbers of the records to leave out, because a replay of their adds would lack the payload or lose an edit.
-    pub records: HashSet<u64>,
-}
 
 /// The last overlap, with a hash of what it was computed from.
 pub(crate) type LoggedCopies = Arc<Mutex<(u64, Arc<Overlap>)>>;
@@ -199,7 +190,7 @@ impl<'a> SavedSource<'a> {
         let Reply::Job(mut detail) = self.inspector.query_broker(query).await? else { return Err(unexpected_reply()) };
         let note = self.mark_brought_back(&mut detail.row).unwrap_or_else(|error| Some(error.message));
         let replay = detail.row.removed.as_ref().and_then(|removal| removal.replayed_by);
-        detail.note = note.or(replay.map(text::replayed_by));
+        detail.note = note.or(replay.map(text::replayed_by)).or(detail.note.take());
         Ok(Reply::Job(detail))
     }
 

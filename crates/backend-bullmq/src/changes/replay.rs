@@ -74,7 +74,7 @@ pub async fn logged(servers: &Servers, selection: LogSelection<'_>) -> Result<Ve
     }
     let mut found: Vec<OriginalAdd> = add_log::select(servers, selection).await?.iter().filter_map(of_logged).collect();
     if let (LogSelection::CreatorOf(job), [add]) = (selection, &mut found[..]) {
-        // The job itself also shows an edit during a run, and one that was reverted.
+        // Comparing the payloads also finds an edit during a run, and ignores one that was reverted.
         let is_edited = !job.may_have_data_of(&Job { data: add.request.job.data.as_str().into(), ..Job::default() });
         add.caveats = Vec::from_iter(is_edited.then_some(Caveat::EditedLater));
     }

@@ -1,3 +1,5 @@
+//! Tests of receiving a payload into memory maps.
+
 use super::*;
 
 const STEP: usize = PARTIAL_FRAME_STEP_BYTES;

@@ -2,7 +2,6 @@
 
 use crate::jobs::detail::job_not_found;
 use crate::query::core_access::{read_core, run_search};
-use crate::saved_list::Overlap;
 use onceover_actions::ui::Snapshot;
 use onceover_actions::ui::details::job::{OpenedJob, describe};
 use onceover_actions::ui::details::job_values::JobValues;
@@ -22,12 +21,22 @@ use onceover_views::rows::values::{Data, Id, Queue, split_qualified_id};
 use onceover_views::text::options::options;
 use onceover_views::text::words::backend_state_view;
 use std::cell::Cell;
+use std::collections::HashSet;
 use std::sync::Arc;
 
 /// Starts the cursor of a list, or the ID of a job, that goes by an add's sequence number.
 pub const PREFIX: &str = "removed:";
 const TRUNCATED: &str =
     "The payload was too large for the add log. If the job has a saved copy, the Removed tab lists it.";
+
+/// The removed jobs that have both a copy and a record in the add log. Only one of the two is listed.
+#[derive(Default)]
+pub struct Overlap {
+    /// The numbers of the copies to leave out. Their records have the whole payload, and also the runs.
+    pub copies: HashSet<i64>,
+    /// The sequence numbers of the records to leave out, because a replay of their adds would lack the payload or lose an edit.
+    pub records: HashSet<u64>,
+}
 
 /// Returns the query for the jobs that exist. If none of them is listed any more, it only counts them.
 pub fn existing_query(query: &JobsQuery) -> JobsQuery {
@@ -119,13 +128,14 @@ impl Search {
                 self.scanned_to = Some(entry.seq + 1);
                 break;
             }
-            if self.query.queue.as_deref().is_some_and(|queue| entry.queue() != Some(queue))
-                || self.overlap.records.contains(&entry.seq)
-            {
+            if self.query.queue.as_deref().is_some_and(|queue| entry.queue() != Some(queue)) {
                 continue;
             }
-            self.in_queue += 1;
-            if !is_hidden {
+            let has_copy = self.overlap.records.contains(&entry.seq);
+            self.in_queue += u64::from(!has_copy);
+            // A search of the other tabs appends no copies, so it still needs the record.
+            let is_copy_listed = has_copy && self.query.removed == Some(RemovedJobs::Only);
+            if !is_hidden && !is_copy_listed {
                 self.check(core, entry, &budget);
             }
         }
@@ -264,6 +274,9 @@ pub async fn detail(broker: &BrokerHandle, id: String) -> Result<JobDetail, ApiE
     }
     let mut view = describe(opened, &snapshot);
     view.callers = trace.callers().to_vec();
+    if !job.data.is_loaded() {
+        view.note = Some(TRUNCATED.to_owned());
+    }
     if job.is_lost {
         // The job may have run during what looks like its last wait.
         view.life.retain(|span| span.to != job.removed_at);
