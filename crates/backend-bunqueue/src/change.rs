@@ -4,9 +4,12 @@
 use crate::bunqueue::last_read;
 use crate::checked::{self, Checkpoint};
 use crate::connection::Command;
-use crate::response::check_stored;
+use crate::group::GROUP_SIZE;
+use crate::response::{Response, check_stored};
 use crate::{Client, ServerKind, parse};
-use onceover_backend::{Error, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal, RowLinks, interrupt, sleep};
+use onceover_backend::{
+    Error, ErrorKind, Job, JobChange, JobState, Key, Outcome, QueueName, Refusal, RowLinks, interrupt, sleep,
+};
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -21,6 +24,45 @@ pub fn key_taken(owner: &str) -> String {
 /// Returns whether both servers put `first` before `second` if their times are equal. bunqueue compares IDs, and Onceover adds.
 pub(crate) fn wins_tie(first: &Job, second: &Job) -> bool {
     first.has_ascending_id() && second.has_ascending_id() && first.id < second.id
+}
+
+/// Returns the job that `record` describes, if it still matches both the listed `job` and its saved copy.
+pub(crate) fn unchanged_job(kind: ServerKind, job: &Job, record: &Value, change: JobChange) -> Option<Job> {
+    // bunqueue's lists and `GetJob` do not report the same options.
+    let links = |job: &Job| RowLinks { options: None, ..job.links.clone() };
+    // After a failed attempt, only its lists still have the start time.
+    let started_at = |job: &Job| job.started_at.filter(|_| kind != ServerKind::Bunqueue || !job.state.is_unfinished());
+    let is_same =
+        |now: &Job| (&now.version, started_at(now), links(now)) == (&job.version, started_at(job), links(job));
+    let current = parse::job(record).filter(|now| is_same(now) && now.may_have_data_of(job))?;
+    let copied = job.copied.as_ref().map_or("", |copied| &copied.job);
+    let is_copy_outdated = !copied.is_empty() && copied != crate::copies::version(record);
+    if is_copy_outdated || (change == JobChange::Remove && current.priority != job.priority) {
+        return None;
+    }
+    Some(current)
+}
+
+/// Returns the command that removes an unfinished or failed job. With a `version`, the server removes no other version.
+pub(crate) fn removal(job: &Job, version: Option<&str>) -> Value {
+    let mut command = match job.state {
+        JobState::Failed => json!({ "cmd": "RemoveDlqJob", "queue": job.queue.name, "jobId": job.id }),
+        _ => json!({ "cmd": "Cancel", "id": job.id }),
+    };
+    if let Some(version) = version {
+        command["mayDelete"] = json!([version]);
+    }
+    command
+}
+
+/// Interprets the response to a command that changes one job. It does not detect a skipped retry.
+pub(crate) fn outcome_of(response: Response) -> Outcome {
+    match response {
+        Ok(response) if response["data"]["removed"] == false => Outcome::Stale,
+        Ok(_) => Outcome::Applied,
+        Err(rejection) if rejection.is_unexpected_deletion() => Outcome::Stale,
+        Err(rejection) => Outcome::Refused(Error::from(rejection).message),
+    }
 }
 
 impl Client {
@@ -48,20 +90,44 @@ impl Client {
     }
 
     pub async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
-        let mut outcomes = Vec::with_capacity(jobs.len());
-        let result = async {
-            let mut previous = None;
-            for job in jobs {
+        let mut outcomes = vec![None; jobs.len()];
+        let Err(error) = self.change_each(jobs, change, &mut outcomes).await else {
+            return Ok(outcomes.into_iter().flatten().collect());
+        };
+        if outcomes.iter().all(Option::is_none) {
+            return Err(error);
+        }
+        Ok(outcomes.into_iter().map(|outcome| outcome.unwrap_or_else(|| Outcome::Failed(error.clone()))).collect())
+    }
+
+    /// Sets the outcome of each job. After an error, the jobs without an outcome have not been changed.
+    async fn change_each(
+        &self,
+        jobs: &[Job],
+        change: JobChange,
+        outcomes: &mut [Option<Outcome>],
+    ) -> Result<(), Error> {
+        let mut previous = None;
+        for (group, outcomes) in jobs.chunks(GROUP_SIZE).zip(outcomes.chunks_mut(GROUP_SIZE)) {
+            if change == JobChange::Remove {
+                self.remove_group(group, outcomes).await?;
+            }
+            for (job, outcome) in group.iter().zip(outcomes) {
+                if outcome.is_some() {
+                    continue;
+                }
                 if change != JobChange::Remove && !previous.is_some_and(|previous| wins_tie(previous, job)) {
                     sleep(Duration::from_millis(1)).await;
                 }
                 previous = Some(job);
-                outcomes.push(checked::retry(|| self.change_job(job, change)).await?);
+                let result = checked::retry(|| self.change_job(job, change)).await;
+                if let Err(Error { kind: ErrorKind::Unconfirmed, message, .. }) = &result {
+                    *outcome = Some(Outcome::Unknown(message.clone()));
+                }
+                *outcome = Some(result?);
             }
-            Ok(())
-        };
-        let result = result.await;
-        Outcome::complete(outcomes, jobs.len(), result)
+        }
+        Ok(())
     }
 
     /// Returns a job's record, which is null if the job is gone, and its version if the server supports `mayDelete`.
@@ -81,44 +147,22 @@ impl Client {
     async fn change_job(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
         let (record, version) = interrupt::cancelable(self.versioned_record(&job.id)).await?;
         let checkpoint = self.connection.checkpoint();
-        // bunqueue's lists and `GetJob` do not report the same options.
-        let links = |job: &Job| RowLinks { options: None, ..job.links.clone() };
-        // After a failed attempt, only its lists still have the start time.
-        let started_at =
-            |job: &Job| job.started_at.filter(|_| self.kind != ServerKind::Bunqueue || !job.state.is_unfinished());
-        let is_same =
-            |now: &Job| (&now.version, started_at(now), links(now)) == (&job.version, started_at(job), links(job));
-        let Some(checked) = parse::job(&record).filter(|now| is_same(now) && now.may_have_data_of(job)) else {
-            return Ok(Outcome::Stale);
-        };
-        let copied = job.copied.as_ref().map_or("", |copied| &copied.job);
-        let is_copy_outdated = !copied.is_empty() && copied != crate::copies::version(&record);
-        if is_copy_outdated || (change == JobChange::Remove && checked.priority != job.priority) {
-            return Ok(Outcome::Stale);
-        }
+        let Some(checked) = unchanged_job(self.kind, job, &record, change) else { return Ok(Outcome::Stale) };
         if change == JobChange::Remove && self.has_waiting_parent(&record).await? {
             return Ok(Refusal::Awaited.into());
         }
-        let mut command = match (change, job.state) {
+        let command = match (change, job.state) {
             (JobChange::Retry, JobState::Completed) => {
                 json!({ "cmd": "RetryCompleted", "queue": job.queue.name, "id": job.id })
             }
             (JobChange::Retry, _) => json!({ "cmd": "RetryDlq", "queue": job.queue.name, "jobId": job.id }),
             (JobChange::Requeue, state) => return Ok(Refusal::NotActive(state).into()),
             (JobChange::Promote, _) => json!({ "cmd": "Promote", "id": job.id }),
-            (JobChange::Remove, JobState::Failed) => {
-                json!({ "cmd": "RemoveDlqJob", "queue": job.queue.name, "jobId": job.id })
-            }
             (JobChange::Remove, JobState::Completed) => {
                 return Ok(Outcome::Refused(COMPLETED_NOT_REMOVABLE.to_owned()));
             }
-            (JobChange::Remove, _) => json!({ "cmd": "Cancel", "id": job.id }),
+            (JobChange::Remove, _) => removal(job, version.as_deref()),
         };
-        if change == JobChange::Remove
-            && let Some(version) = &version
-        {
-            command["mayDelete"] = json!([version]);
-        }
         let response = if change == JobChange::Remove && self.kind == ServerKind::Bunqueue {
             check_stored(last_read::remove(self, checkpoint, &checked, &record, &command).await?)?
         } else {
@@ -126,10 +170,7 @@ impl Client {
         };
         Ok(match response {
             Ok(response) if response["count"] == 0 => self.explain_skipped_retry(job).await,
-            Ok(response) if response["data"]["removed"] == false => Outcome::Stale,
-            Ok(_) => Outcome::Applied,
-            Err(rejection) if rejection.is_unexpected_deletion() => Outcome::Stale,
-            Err(rejection) => Outcome::Refused(Error::from(rejection).message),
+            response => outcome_of(response),
         })
     }
 

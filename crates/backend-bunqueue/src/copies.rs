@@ -1,21 +1,17 @@
 //! Reads jobs and deferred adds exactly as they are stored, and turns such copies into adds.
 
+use crate::group::GROUP_SIZE;
 use crate::onceover::adds::AddPages;
-use crate::onceover::logged_add::{job_fields, requests};
-use crate::packed::PackedRecord;
+use crate::onceover::logged_add::{job_fields, job_query, requests};
+use crate::packed::{PackedRecord, decoded_record};
+use crate::pipeline::Pipelined;
 use crate::{Client, Push, ServerKind, parse, replay};
-use onceover_backend::budget::{LARGE_BYTES, ROUND_TRIP_BYTES};
 use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, check_size};
 use onceover_backend::{AddRequest, AddsMode, Decision, Error, ErrorKind, Job, LogSelection, Pages};
 use onceover_engine::model::job_spec::Payload;
 use onceover_wire::json::to_json;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::hash::{DefaultHasher, Hash, Hasher};
-
-/// The jobs whose records are read in one round trip, if all are small.
-const GROUP_SIZE: usize = ROUND_TRIP_BYTES / LARGE_BYTES;
-/// Leaves room for the rest of a record.
-const SMALL_PAYLOAD_BYTES: u64 = LARGE_BYTES as u64 / 4;
 
 /// The fields of a `PUSH` command that refer to other jobs.
 const TIE_FIELDS: [&str; 9] = [
@@ -87,11 +83,10 @@ impl Client {
         let mut copies = Vec::new();
         let mut bytes = 0;
         for group in jobs.chunks(GROUP_SIZE) {
-            let mut records = self.read_together(group).await.unwrap_or_default().into_iter();
+            let mut read = self.read_group(group).await.unwrap_or_default().into_iter();
             for job in group {
-                let copy = match records.next() {
-                    Some(Some(record)) => self.copy_of(record).await,
-                    Some(None) => Ok(None),
+                let copy = match read.next() {
+                    Some(copy) => copy,
                     None => self.read_copy(job, as_json).await,
                 };
                 match &copy {
@@ -108,13 +103,37 @@ impl Client {
         Ok(copies)
     }
 
-    /// Returns `None` if the jobs must be read one by one. On bunqueue, they always are, because a repeated read would use up its rate limit.
-    async fn read_together(&self, jobs: &[Job]) -> Option<Vec<Option<PackedRecord>>> {
-        let is_small = |job: &Job| job.data.bytes().is_some_and(|bytes| bytes <= SMALL_PAYLOAD_BYTES);
-        if self.kind == ServerKind::Bunqueue || self.connection.is_http() || !jobs.iter().all(is_small) {
+    /// Returns `None` if the jobs must be read one by one.
+    async fn read_group(&self, jobs: &[Job]) -> Option<Vec<CopyRead>> {
+        if !self.can_group(jobs) {
             return None;
         }
-        self.connection.read_small_records(jobs).await
+        let reads: Vec<Value> = jobs.iter().map(|job| json!({ "cmd": "GetJob", "id": job.id })).collect();
+        let mut records = Vec::with_capacity(jobs.len());
+        let mut queries = Vec::new();
+        for Pipelined { response, body, .. } in self.query_group(&reads).await? {
+            let record = match response {
+                Err(rejection) if rejection.is_not_found() => None,
+                response => Some(decoded_record(response.ok()?, &body)?),
+            };
+            if let Some(found) = record.as_ref().filter(|found| self.has_more_options(found)) {
+                queries.push(job_query(found.record["id"].as_str()));
+            }
+            records.push(record);
+        }
+        let mut responses = self.query_group(&queries).await?.into_iter();
+        let mut copies = Vec::with_capacity(jobs.len());
+        for record in records {
+            copies.push(match record {
+                Some(found) if self.has_more_options(&found) => {
+                    let mut response = responses.next()?.response.ok()?;
+                    self.build_copy(found, Some(response["data"]["jobFields"].take()))
+                }
+                Some(found) => self.build_copy(found, None),
+                None => Ok(None),
+            });
+        }
+        Some(copies)
     }
 
     async fn read_copy(&self, listed: &Job, as_json: bool) -> CopyRead {
@@ -124,11 +143,22 @@ impl Client {
         }
     }
 
-    pub(crate) async fn copy_of(&self, PackedRecord { record, data }: PackedRecord) -> CopyRead {
+    /// A record lacks Onceover's own deduplication options.
+    fn has_more_options(&self, found: &PackedRecord) -> bool {
+        self.kind == ServerKind::Onceover && found.record["uniqueKey"].is_string()
+    }
+
+    pub(crate) async fn copy_of(&self, found: PackedRecord) -> CopyRead {
+        let exact = match found.record["id"].as_str() {
+            Some(id) if self.has_more_options(&found) => job_fields(self, id).await?,
+            _ => None,
+        };
+        self.build_copy(found, exact)
+    }
+
+    /// `exact` has the [`job_fields`], if they were read.
+    fn build_copy(&self, PackedRecord { record, data }: PackedRecord, exact: Option<Value>) -> CopyRead {
         let Some(job) = parse::job(&record) else { return Ok(None) };
-        // A record lacks Onceover's own deduplication options.
-        let has_more_options = self.kind == ServerKind::Onceover && job.key.is_some();
-        let exact = if has_more_options { job_fields(self, &job.id).await? } else { None };
         let links = replay::links(&record);
         let mut fields = exact
             .filter(Value::is_object)

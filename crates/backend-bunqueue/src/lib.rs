@@ -18,6 +18,7 @@ mod dependencies;
 mod edit;
 mod flow_nodes;
 mod flow_push;
+mod group;
 mod identity;
 mod intent;
 mod job;

@@ -3,11 +3,9 @@
 //! The HTTP API of an older Onceover accepts only JSON. On such a link, a payload that JSON could change is refused.
 
 use crate::connection::{Command, Connection};
-use crate::pipeline::Pipelined;
 use crate::response::Response;
 use bytes::{Bytes, BytesMut};
-use onceover_backend::budget::LARGE_BYTES;
-use onceover_backend::{Error, ErrorKind, Job};
+use onceover_backend::{Error, ErrorKind};
 use onceover_wire::json::{from_json, to_json_value, write_json};
 use onceover_wire::msgpack::{Raw, Value as Packed};
 use serde_json::{Value, json};
@@ -46,25 +44,6 @@ impl Connection {
         Ok(Some(PackedRecord { record, data }))
     }
 
-    /// Downloads the records of small jobs over TCP in one round trip. Returns `None` unless each is still small, or is gone.
-    pub(crate) async fn read_small_records(&self, jobs: &[Job]) -> Option<Vec<Option<PackedRecord>>> {
-        let requests: Vec<BytesMut> = jobs.iter().map(|job| pack(&json!({ "cmd": "GetJob", "id": job.id }))).collect();
-        let requests: Vec<&[u8]> = requests.iter().map(AsRef::as_ref).collect();
-        let mut slot = self.transport.lock().await;
-        let mut records = Vec::with_capacity(jobs.len());
-        for received in self.run_pipeline(&mut slot, &requests, LARGE_BYTES, &|| false).await.ok()? {
-            let Pipelined { response, body, .. } = received?;
-            if response.as_ref().is_err_and(|rejection| rejection.is_not_found()) {
-                records.push(None);
-                continue;
-            }
-            let job = field(Raw::parse_response(&body).ok()?, "job")?;
-            let data = field(job, "data").map(|data| body.slice_ref(data.bytes()));
-            records.push(Some(PackedRecord { record: response.ok()?["job"].take(), data: Ok(data) }));
-        }
-        Some(records)
-    }
-
     /// Sends a MessagePack command like [`Connection::execute`].
     pub(crate) async fn execute_packed(&self, name: &str, bytes: &[u8]) -> Result<Response, Error> {
         self.execute_command(self.packed_command(name, bytes).await?).await
@@ -97,8 +76,17 @@ impl Connection {
 /// Returns the job in a MessagePack response to `GetJob`.
 pub(crate) fn record_in(body: &Bytes) -> Option<PackedRecord> {
     let job = field(Raw::parse_response(body).ok()?, "job")?;
-    let data = field(job, "data").map(|data| body.slice_ref(data.bytes()));
-    Some(PackedRecord { record: to_json_value(job.bytes()), data: Ok(data) })
+    Some(PackedRecord { record: to_json_value(job.bytes()), data: Ok(payload(body, job)) })
+}
+
+/// Works like [`record_in`], but reuses a `response` that is already decoded.
+pub(crate) fn decoded_record(mut response: Value, body: &Bytes) -> Option<PackedRecord> {
+    let job = field(Raw::parse_response(body).ok()?, "job")?;
+    Some(PackedRecord { record: response["job"].take(), data: Ok(payload(body, job)) })
+}
+
+fn payload(body: &Bytes, job: Raw<'_>) -> Option<Bytes> {
+    field(job, "data").map(|data| body.slice_ref(data.bytes()))
 }
 
 pub(crate) fn pack(value: &Value) -> BytesMut {

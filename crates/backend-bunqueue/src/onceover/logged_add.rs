@@ -77,7 +77,7 @@ pub async fn check_replay(client: &Client, seq: u64, fields: &Value) -> Result<(
 }
 
 /// Requests only the facts about a job. The empty range keeps the broker from searching its log for `hasMore`.
-fn job_query(id: Option<&str>) -> Value {
+pub fn job_query(id: Option<&str>) -> Value {
     json!({ "cmd": "ListAdds", "request": true, "jobId": id, "limit": 0, "before": 1 })
 }
 
