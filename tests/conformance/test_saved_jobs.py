@@ -349,8 +349,11 @@ def test_a_read_only_connection_replays_locally(t):
     confirm(t, "replayLocally", id=copy)
     assert t.refusal("bringBack", id=copy, plan=t.rpc("bringBackPreview", id=copy)["plan"]) == "lookingOnly"
     assert [(row["data"], row["state"]) for row in rows("jobs", "--port", t.host.port)] == [({"to": "ada"}, "waiting")] * 3
-    replays = [entry["summary"] for entry in rows("activity") if entry["summary"].startswith("Replayed")]
-    assert [(f":{t.proxy.port}" in summary, TOKEN in summary) for summary in replays] == [(True, False)] * 3
+    replays = [entry for entry in rows("activity") if entry["summary"].startswith("Replayed")]
+    assert [entry["target"] for entry in replays] == [job] * 3
+    for entry in replays:
+        contains(entry["summary"], f"job `{job}` from", f":{t.proxy.port}")
+        assert TOKEN not in entry["summary"]
 
 
 @on("bullmq", "bunqueue", "onceover")

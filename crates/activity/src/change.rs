@@ -103,6 +103,14 @@ impl Change {
         self
     }
 
+    /// Replaces the target, also in the sentence.
+    pub(crate) fn with_target_name(mut self, name: &str) -> Change {
+        if let Some(old) = self.target.replace(name.to_owned()) {
+            self.object = self.object.replacen(&quoted(&old), &quoted(name), 1);
+        }
+        self
+    }
+
     /// Sets the entry's target without repeating it in the sentence.
     #[must_use]
     pub fn with_target(self, target: impl ToString) -> Change {

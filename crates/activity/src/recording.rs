@@ -66,12 +66,17 @@ impl Recording {
 
     /// Records the outcome.
     pub fn finish(&self, ending: Ending) {
-        let Ending { outcome, changed, added, queue, summary, detail, is_detail_safe } = ending;
-        let resolved = match &queue {
-            Some(name) => Some(self.change.clone().in_queue(name.as_str())),
-            None => self.queue.get().map(|name| self.change.clone().with_queue_name(name)),
-        };
-        let (change, limit) = (resolved.as_ref().unwrap_or(&self.change), |text: &str| shortened(text, TEXT_CHARS_MAX));
+        let Ending { outcome, changed, added, queue, target, summary, detail, is_detail_safe } = ending;
+        let mut change = self.change.clone();
+        if let Some(name) = &target {
+            change = change.with_target_name(name);
+        }
+        if let Some(name) = &queue {
+            change = change.in_queue(name.as_str());
+        } else if let Some(name) = self.queue.get() {
+            change = change.with_queue_name(name);
+        }
+        let limit = |text: &str| shortened(text, TEXT_CHARS_MAX);
         let is_made = matches!(outcome, Outcome::Done | Outcome::Partial);
         let summary = summary.unwrap_or_else(|| if is_made { change.result(changed) } else { change.intent() });
         let mut summary = match (&added, &change.queue) {

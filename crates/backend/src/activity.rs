@@ -73,6 +73,8 @@ pub struct Ending {
     pub added: Option<(String, Decision)>,
     /// The queue that was changed, if the request does not name it.
     pub queue: Option<String>,
+    /// The ID of the job that was changed, if the request names only its saved copy.
+    pub target: Option<String>,
     /// Replaces the sentence that the change would otherwise have.
     pub summary: Option<String>,
     pub detail: Option<String>,
@@ -82,7 +84,16 @@ pub struct Ending {
 
 impl Ending {
     pub fn new(outcome: Outcome) -> Ending {
-        Ending { outcome, changed: None, added: None, queue: None, summary: None, detail: None, is_detail_safe: false }
+        Ending {
+            outcome,
+            changed: None,
+            added: None,
+            queue: None,
+            target: None,
+            summary: None,
+            detail: None,
+            is_detail_safe: false,
+        }
     }
 
     /// Returns the ending of a change that was applied to `changed` items.

@@ -11,6 +11,7 @@ use onceover_activity::Ending;
 use onceover_activity::saved::{Archive, SavedJob, SavedJobs, Selection, ServerKey};
 use onceover_backend::{
     AddJob, Backend, BoxFuture, Capability, ErrorKind, Guarded, Plan, QueueName, QueueSystem, WriteAccess, broker_ids,
+    interrupt,
 };
 use onceover_backend_view::Connection;
 use onceover_broker::BrokerStatus;
@@ -38,7 +39,8 @@ pub(crate) struct SavedState {
     pub logged: crate::saved_list::LoggedCopies,
     /// Each with the IDs of the server that it was made for.
     plans: PlanStore<(BringBack, Vec<String>)>,
-    local_plans: PlanStore<(QueueSystem, Plan<AddJob>)>,
+    /// Each plan with the ID of its source job.
+    local_plans: PlanStore<(QueueSystem, String, Plan<AddJob>)>,
     erasures: PlanStore<Selection>,
     pub running: RunningChanges,
     replacing: Arc<tokio::sync::Mutex<()>>,
@@ -233,8 +235,9 @@ impl<'a> SavedSource<'a> {
             return Err(onceover_backend::Error::server_changed().into());
         }
         let copies = self.select(id).await?;
-        onceover_backend::interrupt::cancelable(plan.recheck(&copies)).await?;
+        interrupt::cancelable(plan.recheck(&copies)).await?;
         let queues = plan.queues.clone();
+        let target = plan.sample.first().filter(|_| copies.selection.number.is_some()).map(|job| job.id.clone());
         let progress = plan.apply(&copies, &|_, _| {}).await;
         if let Some(connection) = self.connection {
             for queue in &queues {
@@ -251,8 +254,11 @@ impl<'a> SavedSource<'a> {
         };
         let is_unconfirmed = progress.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Unconfirmed);
         let queue = queues.first().filter(|_| queues.len() == 1).map(QueueName::short);
-        let mut ending =
-            Ending { queue, ..Ending::of_items(progress.added, !result.ok || progress.omitted() > 0, is_unconfirmed) };
+        let mut ending = Ending {
+            queue,
+            target,
+            ..Ending::of_items(progress.added, !result.ok || progress.omitted() > 0, is_unconfirmed)
+        };
         if let Some(error) = progress.error.filter(|error| error.kind == ErrorKind::Interrupted) {
             ending = Ending { is_detail_safe: true, ..ending.because(error) };
         }
@@ -271,6 +277,7 @@ impl<'a> SavedSource<'a> {
         };
         let system = saved::system_of(&saved::local_queue(&copy.job.queue));
         let local = self.inspector.local_backend(system).await?;
+        let job = copy.job.id.clone();
         let LocalReplay { plan, mut summary, warnings } = LocalReplay::plan(&local, copy).await?;
         if let BrokerStatus::Listening { addr } = self.inspector.broker()?.status() {
             summary += &format!(
@@ -278,18 +285,18 @@ impl<'a> SavedSource<'a> {
                 if local.system().is_on_redis() { "BullMQ or Bull" } else { "bunqueue" }
             );
         }
-        let plan = self.inspector.saved.local_plans.insert(Subject::job(Action::Replay, id), 1, (system, plan));
+        let plan = self.inspector.saved.local_plans.insert(Subject::job(Action::Replay, id), 1, (system, job, plan));
         Ok(ChangePreview { text: summary, warning: joined(warnings), plan: Some(plan), ..ChangePreview::default() })
     }
 
     async fn replay_locally(self, id: &str, plan: Option<&str>) -> Outcome {
         let stored = self.inspector.saved.local_plans.take(plan, &Subject::job(Action::Replay, id))?;
-        let (system, plan) = stored.ok_or_else(missing_plan)?;
+        let (system, job, plan) = stored.ok_or_else(missing_plan)?;
         let queue = Some(plan.request.queue.short());
         let sent = onceover_actions::adds::send(&self.inspector.local_backend(system).await?, plan).await;
         self.inspector.local_server()?.invalidate();
         sent.map_or_else(ui::failed_change, |report| {
-            let ending = Some(Ending { queue, ..Ending::of_add(&report.result) });
+            let ending = Some(Ending { queue, target: Some(job), ..Ending::of_add(&report.result) });
             Ok(ActionResult { ending, ..done(format!("Sent to the local broker. {}", report.message)) })
         })
     }

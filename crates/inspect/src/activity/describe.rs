@@ -23,7 +23,9 @@ pub fn describe(request: &Request, remote: Option<&ServerUrl>) -> Option<Change>
         Request::BrokerAction(action) => broker_action(action),
         Request::Connection(request) => connection_request(request),
         Request::Saved(SavedRequest::BringBack { id }) => Some(Change::bring_back(None).with_target(id)),
-        Request::Saved(SavedRequest::ReplayLocally { id }) => Some(Change::replay_locally(id, &remote?.to_string())),
+        Request::Saved(SavedRequest::ReplayLocally { id }) => {
+            Some(Change::replay_locally(job_name(id, true).1, &remote?.to_string()))
+        }
         Request::Saved(SavedRequest::EraseSavedJobs { queue, .. }) => Some(Change::erase_saved(queue.as_deref())),
         Request::Saved(
             SavedRequest::SavedCopy { .. }
