@@ -111,10 +111,47 @@ def test_the_ui_records_its_removals(t, how):
                 tab.sock.shutdown(socket.SHUT_WR)
                 assert tab.sock.recv(1) == b""
         if how == "stop":
-            contains(tab.getresponse().read().decode(), "1 job", "interrupted", last_entry()["change"])
+            contains(tab.getresponse().read().decode(), "1 job", "interrupted", '"code":"stopped"', last_entry()["change"])
             assert len(payloads(t)) == 2
         until("the outcome is recorded", lambda: last_entry()["outcome"] != "unconfirmed")
     assert_recorded(t, jobs)
+
+
+def stop_in_flight(t, markers, kind, plan, before_release=lambda: None, **fields):
+    """Stops a change in the UI while its first step is on its way, and returns the result."""
+    results = []
+    tab = threading.Thread(target=lambda: results.append(t.rpc(kind, plan=plan, **fields)))
+    with in_flight(t, markers, tab.start):
+        t.host.rpc({"type": "stopChange", "of": plan})
+        before_release()
+    tab.join(PATIENCE_S)
+    return results[0]
+
+
+@on("bunqueue")
+def test_a_stopped_cleanup_or_bring_back_is_not_a_failure(t):
+    add_jobs(t, 3)
+    t.connect(allow_changes=True)
+    cleanup = {"queue": "q", "state": "delayed", "olderThanMs": 0}
+    result = stop_in_flight(t, REMOVAL, "cleanQueue", t.rpc("cleanPreview", **cleanup)["plan"], **cleanup)
+    assert (result["code"], payloads(t)) == ("stopped", [1, 2])
+    change = t.change("cleanQueue", **cleanup, plan=t.rpc("cleanPreview", **cleanup)["plan"])["savedChange"]
+    result = stop_in_flight(t, [b"PUSH"], "bringBack", t.rpc("bringBackPreview", id=change)["plan"], id=change)
+    assert (result["code"], payloads(t)) == ("stopped", [1])
+
+
+@on("bunqueue")
+def test_a_lost_connection_is_a_failure_despite_a_stop(t):
+    def disconnect():
+        with t.proxy.outage():
+            pass
+
+    jobs = add_jobs(t, 3)
+    t.connect(allow_changes=True)
+    removal = {"action": "remove", "jobs": {"by": "ids", "ids": [t.id(job) for job in jobs]}}
+    result = stop_in_flight(t, REMOVAL, "bulkJobs", t.rpc("jobsPreview", **removal)["plan"], disconnect, **removal)
+    assert result["code"] == "notPossible"
+    contains(result["message"], "may have been applied")
 
 
 @on("bunqueue")

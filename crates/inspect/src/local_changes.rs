@@ -99,7 +99,11 @@ impl Inspector {
                 Err(error) if results.is_empty() => return Err(error),
                 Err(error) => refused(RefusalCode::NotPossible, error.message),
             };
+            let is_stopped = result.code == Some(RefusalCode::Stopped);
             results.push(ActionResult { message: combine::labeled(system, &result.message), ..result });
+            if is_stopped {
+                break;
+            }
         }
         results
             .into_iter()

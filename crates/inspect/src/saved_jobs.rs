@@ -17,7 +17,7 @@ use onceover_backend_view::Connection;
 use onceover_broker::BrokerStatus;
 use onceover_connect::ServerUrl;
 use onceover_views::api::request::SavedRequest;
-use onceover_views::api::result::{Outcome, bad_request, done, not_found, refused};
+use onceover_views::api::result::{Outcome, bad_request, done, ended_early, not_found, refused};
 use onceover_views::api::view::{
     Action, ActionResult, ApiError, ApiErrorCode, ChangePreview, RefusalCode, Reply, Text,
 };
@@ -235,7 +235,12 @@ impl<'a> SavedSource<'a> {
             return Err(onceover_backend::Error::server_changed().into());
         }
         let copies = self.select(id).await?;
-        interrupt::cancelable(plan.recheck(&copies)).await?;
+        match interrupt::cancelable(plan.recheck(&copies)).await {
+            Err(error) if error.kind == ErrorKind::Interrupted => {
+                return Ok(ended_early(&error, format!("{error} No job was brought back.")));
+            }
+            result => result?,
+        }
         let queues = plan.queues.clone();
         let target = plan.sample.first().filter(|_| copies.selection.number.is_some()).map(|job| job.id.clone());
         let progress = plan.apply(&copies, &|_, _| {}).await;
@@ -248,7 +253,7 @@ impl<'a> SavedSource<'a> {
             self.inspector.local_server()?.invalidate();
         }
         let result = match &progress.error {
-            Some(error) => refused(RefusalCode::NotPossible, format!("{} {error}", progress.message())),
+            Some(error) => ended_early(error, format!("{} {error}", progress.message())),
             None if progress.skipped > 0 || progress.is_partial => refused(RefusalCode::Changed, progress.message()),
             None => done(progress.message()),
         };

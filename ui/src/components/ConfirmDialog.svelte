@@ -97,6 +97,8 @@
       const result = await send(request, silent);
       change?.end();
       running = undefined;
+      // The preview is outdated.
+      if (result?.code === 'stopped' && !isClosed()) open = false;
       return result;
     });
   }

@@ -51,7 +51,7 @@
     const jobs = bulk.jobs;
     if (!jobs || !seen) return;
     const result = await send({ type: 'bulkJobs', action: bulk.action, jobs, plan: seen.plan });
-    if (result?.ok) ondone();
+    if (result?.ok || result?.code === 'stopped') ondone();
   }
 </script>
 

@@ -55,8 +55,8 @@ class Toasts {
     this.add({ kind: 'done', text, offer, stayMs: SUCCESS_MS, undo: false, target });
   }
 
-  /** Offers a next step, for as long as an undo. */
-  suggest(text: string, offer: ToastOffer, target?: Target): void {
+  /** Shows a result that may need a next step, for as long as an undo. */
+  suggest(text: string, offer: ToastOffer | null, target?: Target): void {
     this.add({ kind: 'done', text, offer, stayMs: UNDO_MS, undo: false, target });
   }
 

@@ -2,7 +2,7 @@
 
 use crate::jobs::{self, CompletedJobs};
 use crate::saved::text::forecast;
-use crate::ui::{Applied, FoundJobs, RowSource, Snapshot, require_write_access};
+use crate::ui::{Applied, FoundJobs, RowSource, Snapshot, failure, require_write_access};
 use crate::{Report, SkipReason};
 use onceover_backend::{Capability, ChangeJobs, Job, JobChange, Plan};
 use onceover_views::api::bulk::{BulkAction, BulkSummary};
@@ -113,7 +113,7 @@ pub async fn apply_one(source: &dyn RowSource, plan_id: Option<&str>, action: Ac
             };
             source.explain_skipped(action, job, result).await?
         }
-        (None, None) if report.has_failed() => refused(RefusalCode::NotPossible, result.message),
+        (None, None) if report.has_failed() => failure(&report, result.message),
         (None, None) => job_gone(&source.job_label(&id)),
     };
     Ok(ActionResult { job_id: summary.job_id.or(Some(id)), detail: result.detail, ending: result.ending, ..summary })
@@ -158,7 +158,7 @@ async fn run(
     let left_alone: Vec<_> =
         skipped.take(SKIPPED_ROWS_MAX).map(|(id, reason)| Skipped { id, queue: String::new(), reason }).collect();
     let has_failed = report.has_failed() || (report.applied.is_empty() && !left_alone.is_empty());
-    let result = if has_failed { refused(RefusalCode::NotPossible, message) } else { done(message) };
+    let result = if has_failed { failure(&report, message) } else { done(message) };
     let detail = unseen_consequences.filter(|_| !report.applied.is_empty());
     let ending = Some(report.ending(has_more || !gone.is_empty()));
     let summary = BulkSummary::new(BulkAction::Jobs(change), report.applied.len(), report.skipped.len() + gone.len());

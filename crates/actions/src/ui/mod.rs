@@ -19,7 +19,7 @@ pub use source::{Applied, FoundJobs, FoundKey, FoundKeys, Plans, RowSource, Snap
 use crate::{ActionError, Report};
 use onceover_activity::{Ending, Outcome};
 use onceover_backend::ErrorKind;
-use onceover_views::api::result::refused;
+use onceover_views::api::result::{ended_early, refused};
 use onceover_views::api::view::{ActionResult, ApiError, RefusalCode};
 
 /// Fails if a read-only connection blocked the whole action, so that the UI can offer to allow changes.
@@ -28,6 +28,14 @@ fn require_write_access<T>(mut report: Report<T>) -> Result<Report<T>, ApiError>
     match report.error.take_if(|error| is_untouched && error.kind == ErrorKind::ReadOnly) {
         Some(error) => Err(error.into()),
         None => Ok(report),
+    }
+}
+
+/// Returns the result for an action that did not succeed. An unknown outcome is a failure, even if the user has stopped the action.
+fn failure<T>(report: &Report<T>, message: String) -> ActionResult {
+    match &report.error {
+        Some(error) if report.unknown.is_empty() => ended_early(error, message),
+        _ => refused(RefusalCode::NotPossible, message),
     }
 }
 

@@ -6,7 +6,7 @@ use crate::ui::{RowSource, Snapshot};
 use onceover_activity::Ending;
 use onceover_backend::{Backend, Capability, Cleaned, ErrorKind, Purge, Purged};
 use onceover_views::api::request::JobSelection;
-use onceover_views::api::result::{Outcome, bad_request, done, not_found, refused};
+use onceover_views::api::result::{Outcome, bad_request, done, ended_early, not_found, refused};
 use onceover_views::api::view::{Action, ActionResult, ApiError, JobCounts, JobsPreview, RefusalCode};
 use onceover_views::changes::queues::{STILL_NEEDED, drain_summary, leftover_note, obliterated_message};
 use onceover_views::query::limits::SAMPLE_ROWS;
@@ -91,7 +91,7 @@ pub async fn apply(source: &dyn RowSource, action: Action, name: &str, plan_id: 
     };
     let rest = format!("The queue was kept, because it still has {cause}.");
     let result = match &error {
-        Some(error) => refused(RefusalCode::NotPossible, format!("{summary}. {error}")),
+        Some(error) => ended_early(error, format!("{summary}. {error}")),
         None => refused(RefusalCode::Changed, format!("{summary}. {rest}")),
     };
     let ending =

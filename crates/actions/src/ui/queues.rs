@@ -9,7 +9,7 @@ use onceover_backend::{
     Backend, Capability, CleanJobs, Cleanup, ErrorKind, Instant, JobState, Plan, PurgeQueue, SetPaused,
 };
 use onceover_views::api::request::CleanRequest;
-use onceover_views::api::result::{Outcome, done, not_found, refused};
+use onceover_views::api::result::{Outcome, done, ended_early, not_found, refused};
 use onceover_views::api::view::{ActionResult, ApiError, CleanPreview, CleanableState, RefusalCode};
 use onceover_views::changes::queues as clean;
 use onceover_views::changes::queues::{leftover_note, pause_message};
@@ -54,8 +54,8 @@ pub async fn clean(source: &dyn RowSource, plan_id: Option<&str>, request: Clean
     let summary = clean::summary(&request.queue, cleaned.removed, cleaned.kept + cleaned.skipped);
     let advice = actions::pause_advice(state, cleaned.removed, cleaned.skipped);
     let message = format!("{summary}{}{more}{advice}", leftover_note(cleaned.kept, cleaned.skipped));
-    let result = match cleaned.error {
-        Some(_) => refused(RefusalCode::NotPossible, actions::clean_summary(state, &cleaned)),
+    let result = match &cleaned.error {
+        Some(error) => ended_early(error, actions::clean_summary(state, &cleaned)),
         None if cleaned.removed == 0 && cleaned.skipped > 0 => refused(RefusalCode::Changed, message),
         None => done(message),
     };

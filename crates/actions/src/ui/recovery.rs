@@ -6,7 +6,7 @@ use crate::ui::{Applied, Plans};
 use onceover_activity::Ending;
 use onceover_backend::{Add, ErrorKind, async_trait};
 use onceover_views::api::request::{AddsChip, AddsQuery, ReplayAdds};
-use onceover_views::api::result::{Outcome, done, refused};
+use onceover_views::api::result::{Outcome, done, ended_early, refused};
 use onceover_views::api::view::{ActionResult, ApiError, RecoveryPreview, RecoveryRow, RefusalCode};
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::query::plan_store::Subject;
@@ -88,7 +88,7 @@ pub async fn apply(log: &dyn AddLogSource, plan_id: Option<&str>, request: &Repl
         source.refresh(Applied::Queue(&queue)).await;
     }
     let result = match &progress.error {
-        Some(error) => refused(RefusalCode::NotPossible, format!("{} {}", progress.message(), error.message)),
+        Some(error) => ended_early(error, format!("{} {}", progress.message(), error.message)),
         None if progress.replayed == 0 && progress.changed > 0 => refused(RefusalCode::Changed, progress.message()),
         None => done(progress.message()),
     };

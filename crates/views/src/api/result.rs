@@ -27,6 +27,12 @@ pub fn refused(code: RefusalCode, message: String) -> ActionResult {
     ActionResult { ok: false, code: Some(code), ..done(message) }
 }
 
+/// Returns the result for an action that `error` ended early.
+pub fn ended_early(error: &onceover_backend::Error, message: String) -> ActionResult {
+    let code = if error.kind == ErrorKind::Interrupted { RefusalCode::Stopped } else { RefusalCode::NotPossible };
+    refused(code, message)
+}
+
 pub fn bad_request(message: &str) -> ApiError {
     ApiError::new(ApiErrorCode::BadRequest, message)
 }

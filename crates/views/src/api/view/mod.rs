@@ -250,6 +250,8 @@ pub enum RefusalCode {
     KeyTaken,
     /// The broker rejected the add. The message is the error that a client receives.
     Rejected,
+    /// The user stopped the change. The message says what it had done by then.
+    Stopped,
 }
 
 /// Whether an action is currently available.
