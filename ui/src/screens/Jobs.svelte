@@ -9,6 +9,7 @@
   import Icon from '../components/Icon.svelte';
   import Ident from '../components/Ident.svelte';
   import JobWhen from '../components/JobWhen.svelte';
+  import type { ListEntry } from '../components/ListMenu.svelte';
   import ListScreen from '../components/ListScreen.svelte';
   import Moment from '../components/Moment.svelte';
   import OnlyThis from '../components/OnlyThis.svelte';
@@ -200,7 +201,23 @@
     ...(pager.last?.removed || isRemovedList ? [{ id: REMOVED, label: 'Removed', n: pager.last?.removed }] : []),
   ]);
 
+  /** The newest change that has copies. The actions on copies ignore a search, so they are not offered during one. */
+  const lastChange = $derived(
+    isRemovedList && !live.readOnly && !(params.q || params.key || params.job) ? pager.last?.savedChange : null,
+  );
+  const bringBackLabel = $derived(change ? 'Bring back all…' : 'Bring back last removal…');
+  const erase = () => eraseCopies(queue || null, change || null);
+
   let clearSelection = $state(0);
+
+  /** Returns the menu entries that replace the buttons for copies, which do not fit beside the drawer. */
+  function copyEntries(last: string): ListEntry[] {
+    const entries: ListEntry[] = [{ id: 'eraseCopies', label: 'Erase copies…', icon: 'trash', run: erase }];
+    if (pager.last?.canBringBack) {
+      entries.unshift({ id: 'bringBackLast', label: bringBackLabel, icon: 'redo', run: () => bringBack(last) });
+    }
+    return entries;
+  }
 
   function columnsOf(state: JobState | ''): Column<JobRow>[] {
     return (isRemovedList ? REMOVED_LAYOUT : (LAYOUTS[state] ?? DEFAULT_LAYOUT)).split(' ').map((id) => {
@@ -230,15 +247,9 @@
 </script>
 
 {#snippet copyButtons()}
-  {@const last = pager.last?.savedChange}
-  <!-- These buttons ignore a search, and do not fit beside the drawer. -->
-  {#if last && !live.readOnly && !(params.open || params.q || params.key || params.job)}
-    <button
-      class="btn"
-      type="button"
-      data-testid="jobs.eraseCopies"
-      {@attach handsOverFocus}
-      onclick={() => eraseCopies(queue || null, change || null)}>Erase copies…</button
+  {#if lastChange && !params.open}
+    <button class="btn" type="button" data-testid="jobs.eraseCopies" {@attach handsOverFocus} onclick={erase}
+      >Erase copies…</button
     >
     {#if pager.last?.canBringBack}
       <button
@@ -246,9 +257,9 @@
         type="button"
         data-testid="jobs.bringBackLast"
         {@attach handsOverFocus}
-        onclick={() => bringBack(last)}
+        onclick={() => bringBack(lastChange)}
       >
-        <Icon name="redo" size={16} />{change ? 'Bring back all…' : 'Bring back last removal…'}
+        <Icon name="redo" size={16} />{bringBackLabel}
       </button>
     {/if}
   {/if}
@@ -293,6 +304,7 @@
   describe={byState}
   {sortDefault}
   gap={unsorted ?? pager.last?.roughlySorted}
+  entries={lastChange && params.open ? copyEntries(lastChange) : []}
   primary={jobState === 'failed' ? retryAll : isRemovedList ? copyButtons : undefined}
   toggle={{
     id: PROCESSING,

@@ -194,6 +194,29 @@ it.each(['dialog', 'toast'])('a slow removal can be stopped from its %s', async 
   await waitFor(() => expect(screen.queryByText(/Stopping/)).toBeNull());
 });
 
+it('a stopped removal closes its dialog, and is not an error', async () => {
+  host.handlers.bulkJobs = () => done('Removed 7 jobs.', { ok: false, code: 'stopped', savedChange: 'c1' });
+  await confirmRemoval();
+  await waitFor(() => expect(screen.queryByTestId('jobs.bulk.dialog')).toBeNull());
+  await waitFor(() =>
+    expect(toasts.list.at(-1)).toMatchObject({
+      kind: 'done',
+      text: 'Removed 7 jobs.',
+      offer: { label: 'Bring back…' },
+    }),
+  );
+});
+
+it('the list menu has the actions on copies while a drawer hides their buttons', async () => {
+  host.handlers.jobs = () => ({ ...jobsPage([waiting]), savedChange: 'c1', canBringBack: true });
+  location.hash = `#/jobs?state=removed&open=${waiting.id}`;
+  const { user } = await open();
+  await user.click(screen.getByTestId('jobs.more'));
+  await screen.findByTestId('jobs.more.eraseCopies');
+  await user.click(screen.getByTestId('jobs.more.bringBackLast'));
+  await waitFor(() => expect(host.sent('bringBackPreview')).toEqual([{ type: 'bringBackPreview', id: 'c1' }]));
+});
+
 it('the result of a slow removal waits until a later dialog has closed', async () => {
   let finish = () => {};
   host.handlers.bulkJobs = () => new Promise((resolve) => (finish = () => resolve(done('Removed 7 jobs.')))) as never;
