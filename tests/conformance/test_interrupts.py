@@ -128,16 +128,23 @@ def stop_in_flight(t, markers, kind, plan, before_release=lambda: None, **fields
     return results[0]
 
 
-@on("bunqueue")
-def test_a_stopped_cleanup_or_bring_back_is_not_a_failure(t):
-    add_jobs(t, 3)
+@on("bullmq")
+def test_a_stopped_cleanup_is_not_a_failure(t):
+    add_jobs(t, 101)
     t.connect(allow_changes=True)
     cleanup = {"queue": "q", "state": "delayed", "olderThanMs": 0}
     result = stop_in_flight(t, REMOVAL, "cleanQueue", t.rpc("cleanPreview", **cleanup)["plan"], **cleanup)
-    assert (result["code"], payloads(t)) == ("stopped", [1, 2])
-    change = t.change("cleanQueue", **cleanup, plan=t.rpc("cleanPreview", **cleanup)["plan"])["savedChange"]
+    assert (result["code"], len(payloads(t))) == ("stopped", 1)
+
+
+@on("bunqueue")
+def test_a_stopped_bring_back_is_not_a_failure(t):
+    add_jobs(t, 3)
+    run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes"))
+    change = last_entry()["change"]
+    t.connect(allow_changes=True)
     result = stop_in_flight(t, [b"PUSH"], "bringBack", t.rpc("bringBackPreview", id=change)["plan"], id=change)
-    assert (result["code"], payloads(t)) == ("stopped", [1])
+    assert (result["code"], payloads(t)) == ("stopped", [0])
 
 
 @on("bunqueue")
