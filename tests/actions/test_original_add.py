@@ -77,6 +77,21 @@ def test_a_preview_checks_a_removed_dependency(broker, end, predicted):
     same((predicted in said, "will create" in said), (True, end == "ACK"))
 
 
+def test_the_add_of_a_missing_job_is_suggested_only_if_it_can_be_replayed(broker):
+    inputs = {
+        "child": {"data": {"__parentId": "parent", "__parentQueue": "parts"}, "parentId": "parent", "removeOnComplete": True},
+        "parent": {"data": {"__childrenIds": ["child"]}, "childrenIds": ["child"], "dependsOn": ["child"]},
+    }
+    with broker.connect() as wire:
+        flow = [{"id": job, "queue": "mail" if job == "child" else "parts", "input": fields} for job, fields in inputs.items()]
+        assert wire.call("PUSHF", jobs=flow)["ok"]
+        wire.call("PUSH", queue="mail", jobId="plain", data={}, removeOnComplete=True)
+        while job := wire.call("PULL", queue="mail")["job"]:
+            assert wire.call("ACK", id=job["id"])["ok"]
+    contains(replay(broker, "--add", "1")[1], "belongs to a flow")
+    same({job: "--add" in replay(broker, job)[1] for job in ("child", "plain")}, {"child": False, "plain": True})
+
+
 @on("local bullmq6", "local bull4")
 def test_a_job_replays_its_own_add(place):
     job = place.do("send", data={"v": 1})

@@ -350,7 +350,7 @@ pub async fn newest_discarded(backend: &dyn Backend, queue: &QueueName, names: &
     found.into_iter().max_by_key(|add| (add.trace.status.as_ref().map(|report| report.age), add.seq()))
 }
 
-/// Returns the number of the newest logged add that created a job with this ID, unless its replay with `payload` would be refused.
+/// Returns the number of the newest logged add that created a job with this ID, if it can be replayed with `payload`.
 pub async fn replayable_creator(backend: &Guarded, queue: &str, id: &str, payload: Option<&str>) -> Option<u64> {
     if !has_add_log(backend) {
         return None;
@@ -358,8 +358,5 @@ pub async fn replayable_creator(backend: &Guarded, queue: &str, id: &str, payloa
     let recent = recent_adds(backend, queue, id).await.rows.into_iter().flatten();
     let seq =
         recent.filter(|add| add.is_created() && add.job.as_deref() == Some(id)).filter_map(|add| add.seq()).max()?;
-    match plan_logged_replay(backend, queue, seq, payload).await {
-        Err(ActionError::Refused(_)) => None,
-        _ => Some(seq),
-    }
+    plan_logged_replay(backend, queue, seq, payload).await.is_ok().then_some(seq)
 }
