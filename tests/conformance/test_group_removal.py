@@ -32,6 +32,26 @@ def test_a_removal_takes_fewer_round_trips_than_it_has_jobs(t):
     assert payloads(t) == []
 
 
+def test_the_search_for_parents_takes_fewer_round_trips_than_there_are_queues(t):
+    for n in range(32):
+        t.server.add(f"other{n}")
+    [child, _] = add_jobs(t, 2)
+    t.server.add("other31", dependsOn=[child])
+    requests = []
+    t.proxy.on_request = requests.append
+    run(*in_queue(t, *REMOVE, "--yes"), code=3)
+    assert payloads(t) == ["0"]
+    assert sum(b"GetJobCounts" in chunk for chunk in requests) < 16
+
+
+@pytest.mark.parametrize("size", [1, 100_000], ids=["grouped", "one_by_one"])
+def test_a_bulk_add_with_some_custom_ids_keeps_its_order(t, size):
+    jobs = [{"data": {"v": n, "text": "x" * size}} | ({"customId": f"user:{9 - n}"} if n in (1, 4) else {}) for n in range(6)]
+    assert t.server.wire.call("PUSHB", queue="q", jobs=jobs)["ok"]
+    undo(run(*in_queue(t, *REMOVE, "--yes")).stderr)
+    assert [t.server.data("q", t.server.take("q"))["v"] for _ in jobs] == list(range(6))
+
+
 def test_each_job_keeps_its_own_deduplication_options(t):
     def fields(job):
         stored = t.server.wire.call("ListAdds", request=True, jobId=job, limit=0)["data"]["jobFields"]
@@ -48,10 +68,16 @@ def test_each_job_keeps_its_own_deduplication_options(t):
     assert [fields(f"j{n}") for n in range(len(options))] == before
 
 
-@pytest.mark.parametrize("marker", [b"withVersion", b"Cancel"], ids=["before_the_check", "after_the_check"])
-def test_only_the_job_that_is_edited_stays(t, marker):
+@pytest.mark.parametrize("step", [1, 2, 3], ids=["before_the_copy", "before_the_check", "after_the_check"])
+def test_only_the_job_that_is_edited_stays(t, step):
+    def is_due(chunk):
+        if b"withVersion" in chunk or b"Cancel" in chunk:
+            steps.append(chunk)
+        return len(steps) == step
+
+    steps = []
     add_jobs(t)
-    code, _, _ = confirm_with_race(t, REMOVE, lambda: edit(t, "j1"), lambda chunk: marker in chunk)
+    code, _, _ = confirm_with_race(t, REMOVE, lambda: edit(t, "j1"), is_due)
     assert (code, payloads(t), copied(t)) == (3, ["late"], ["0", "2", "3"])
 
 

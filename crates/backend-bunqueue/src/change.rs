@@ -130,17 +130,24 @@ impl Client {
         Ok(())
     }
 
+    /// Requests a job's record, and from an Onceover broker also its version and generation.
+    pub(crate) fn record_query(&self, id: &str) -> Value {
+        match self.kind {
+            ServerKind::Onceover => json!({ "cmd": "GetJob", "id": id, "withVersion": true }),
+            ServerKind::Bunqueue => json!({ "cmd": "GetJob", "id": id }),
+        }
+    }
+
     /// Returns a job's record, which is null if the job is gone, and its version if the server supports `mayDelete`.
     async fn versioned_record(&self, id: &str) -> Result<(Value, Option<String>), Error> {
         if self.kind == ServerKind::Bunqueue {
             return Ok((self.record(id).await?.unwrap_or_default(), None));
         }
         self.evict(id);
-        let mut response =
-            match self.connection.try_query(json!({ "cmd": "GetJob", "id": id, "withVersion": true })).await? {
-                Err(rejection) if rejection.is_not_found() => return Ok((Value::Null, None)),
-                response => response?,
-            };
+        let mut response = match self.connection.try_query(self.record_query(id)).await? {
+            Err(rejection) if rejection.is_not_found() => return Ok((Value::Null, None)),
+            response => response?,
+        };
         Ok((response["job"].take(), parse::string(&response["jobVersion"])))
     }
 

@@ -10,7 +10,7 @@ use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, check_size};
 use onceover_backend::{AddRequest, AddsMode, Decision, Error, ErrorKind, Job, LogSelection, Pages};
 use onceover_engine::model::job_spec::Payload;
 use onceover_wire::json::to_json;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// The fields of a `PUSH` command that refer to other jobs.
@@ -108,7 +108,7 @@ impl Client {
         if !self.can_group(jobs) {
             return None;
         }
-        let reads: Vec<Value> = jobs.iter().map(|job| json!({ "cmd": "GetJob", "id": job.id })).collect();
+        let reads: Vec<Value> = jobs.iter().map(|job| self.record_query(&job.id)).collect();
         let mut records = Vec::with_capacity(jobs.len());
         let mut queries = Vec::new();
         for Pipelined { response, body, .. } in self.query_group(&reads).await? {
@@ -137,7 +137,7 @@ impl Client {
     }
 
     async fn read_copy(&self, listed: &Job, as_json: bool) -> CopyRead {
-        match self.connection.read_record(&listed.id, as_json).await? {
+        match self.connection.read_record(&self.record_query(&listed.id), as_json).await? {
             Some(record) => self.copy_of(record).await,
             None => Ok(None),
         }
@@ -157,7 +157,7 @@ impl Client {
     }
 
     /// `exact` has the [`job_fields`], if they were read.
-    fn build_copy(&self, PackedRecord { record, data }: PackedRecord, exact: Option<Value>) -> CopyRead {
+    fn build_copy(&self, PackedRecord { record, data, generation }: PackedRecord, exact: Option<Value>) -> CopyRead {
         let Some(job) = parse::job(&record) else { return Ok(None) };
         let links = replay::links(&record);
         let mut fields = exact
@@ -171,7 +171,7 @@ impl Client {
             tie: links.tie(),
             queued_at: record["runAt"].as_f64().unwrap_or(0.0) as i64,
             // Generated IDs increase.
-            rank: record["customId"].is_null().then_some(0),
+            rank: generation.or(record["customId"].is_null().then_some(0)),
             version: version(&record),
             ..packed_copy(job, copy_options(fields), data?.map(|data| data[..].into()))?
         }))

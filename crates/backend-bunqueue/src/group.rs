@@ -6,12 +6,13 @@ use crate::change::{outcome_of, removal, unchanged_job};
 use crate::checked::outdated;
 use crate::packed::pack;
 use crate::pipeline::Pipelined;
+use crate::queue::counts_query;
 use crate::response::check_stored;
 use crate::{Client, ServerKind, parse};
 use bytes::BytesMut;
 use onceover_backend::budget::{LARGE_BYTES, ROUND_TRIP_BYTES};
-use onceover_backend::{Error, Job, JobChange, JobState, Outcome, interrupt};
-use serde_json::{Value, json};
+use onceover_backend::{Error, Job, JobChange, JobState, Outcome, QueueName, interrupt};
+use serde_json::Value;
 
 /// The jobs whose records fit in one round trip, if all are small.
 pub(crate) const GROUP_SIZE: usize = ROUND_TRIP_BYTES / LARGE_BYTES;
@@ -19,10 +20,14 @@ pub(crate) const GROUP_SIZE: usize = ROUND_TRIP_BYTES / LARGE_BYTES;
 const SMALL_PAYLOAD_BYTES: u64 = LARGE_BYTES as u64 / 4;
 
 impl Client {
+    fn can_pipeline(&self) -> bool {
+        self.kind == ServerKind::Onceover && !self.connection.is_http()
+    }
+
     /// Returns whether requests for up to [`GROUP_SIZE`] jobs can share a round trip.
     pub(crate) fn can_group(&self, jobs: &[Job]) -> bool {
         let is_small = |job: &Job| job.data.bytes().is_some_and(|bytes| bytes <= SMALL_PAYLOAD_BYTES);
-        self.kind == ServerKind::Onceover && !self.connection.is_http() && jobs.iter().all(is_small)
+        self.can_pipeline() && jobs.iter().all(is_small)
     }
 
     /// Sends read-only requests in one round trip. Returns `None` unless each gets a small response.
@@ -37,6 +42,23 @@ impl Client {
         responses.ok()?.into_iter().collect()
     }
 
+    /// Returns the [`Client::job_counts`] of each queue.
+    pub(crate) async fn job_counts_of_all(&self, queues: &[QueueName]) -> Result<Vec<Value>, Error> {
+        let mut counts = Vec::with_capacity(queues.len());
+        for group in queues.chunks(GROUP_SIZE) {
+            let requests: Vec<Value> = group.iter().map(|queue| counts_query(&queue.name)).collect();
+            let responses = if self.can_pipeline() { self.query_group(&requests).await } else { None };
+            let mut responses = responses.unwrap_or_default().into_iter();
+            for queue in group {
+                counts.push(match responses.next() {
+                    Some(Pipelined { response: Ok(mut response), .. }) => response["counts"].take(),
+                    _ => self.job_counts(&queue.name).await?,
+                });
+            }
+        }
+        Ok(counts)
+    }
+
     /// Checks the jobs in one round trip, and removes them conditionally in another. Sets the outcome of each job, unless it must be
     /// removed by itself. After an error, no further job may be removed.
     pub(crate) async fn remove_group(&self, jobs: &[Job], outcomes: &mut [Option<Outcome>]) -> Result<(), Error> {
@@ -45,8 +67,7 @@ impl Client {
         if jobs.len() < 2 || !self.can_group(jobs) || !jobs.iter().all(is_plain) {
             return Ok(());
         }
-        let reads: Vec<Value> =
-            jobs.iter().map(|job| json!({ "cmd": "GetJob", "id": job.id, "withVersion": true })).collect();
+        let reads: Vec<Value> = jobs.iter().map(|job| self.record_query(&job.id)).collect();
         let Some(records) = interrupt::cancelable(async { Ok(self.query_group(&reads).await) }).await? else {
             return Ok(());
         };

@@ -240,8 +240,9 @@ impl Client {
         let mut search = ParentSearch::default();
         let mut requests = queues.len();
         let mut parents = 0;
-        for queue in queues {
-            if self.job_counts(&queue.name).await?[state.as_str()].as_u64().unwrap_or(0) == 0 {
+        let counts = self.job_counts_of_all(&queues).await?;
+        for (queue, counts) in queues.into_iter().zip(counts) {
+            if counts[state.as_str()].as_u64().unwrap_or(0) == 0 {
                 continue;
             }
             let mut list = JobList::for_change(self.clone(), queue.name, state);

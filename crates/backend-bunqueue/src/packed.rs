@@ -17,21 +17,24 @@ pub struct PackedRecord {
     pub record: Value,
     /// `Ok(None)` if the job has no payload, and an error if its exact bytes are unknown.
     pub data: Result<Option<Bytes>, Error>,
+    /// Orders the jobs by their creation. An Onceover broker reports it with a job's version.
+    pub generation: Option<i64>,
 }
 
 impl Connection {
     /// Downloads a job record, if it exists.
     pub(crate) async fn packed_record(&self, id: &str) -> Result<Option<PackedRecord>, Error> {
-        self.read_record(id, !self.accepts_packed().await?).await
+        self.read_record(&json!({ "cmd": "GetJob", "id": id }), !self.accepts_packed().await?).await
     }
 
-    /// `as_json` must be set unless the server [accepts MessagePack](Connection::accepts_packed).
-    pub(crate) async fn read_record(&self, id: &str, as_json: bool) -> Result<Option<PackedRecord>, Error> {
-        let bytes = pack(&json!({ "cmd": "GetJob", "id": id }));
+    /// Sends a `GetJob` request. `as_json` must be set unless the server [accepts MessagePack](Connection::accepts_packed).
+    pub(crate) async fn read_record(&self, request: &Value, as_json: bool) -> Result<Option<PackedRecord>, Error> {
+        let id = request["id"].as_str().unwrap_or_default();
+        let bytes = pack(request);
         let (response, body) = self.query_command(Command::Packed { name: "GetJob", bytes: &bytes, as_json }).await?;
-        let record = match response {
+        let mut response = match response {
             Err(rejection) if rejection.is_not_found() => return Ok(None),
-            response => response?["job"].take(),
+            response => response?,
         };
         let body = if as_json { from_json(&body).map(Bytes::from).unwrap_or_default() } else { body };
         let data = match Raw::parse_response(&body).ok().and_then(|response| field(response, "job")) {
@@ -41,7 +44,7 @@ impl Connection {
                 data => Ok(data.map(|data| body.slice_ref(data.bytes()))),
             },
         };
-        Ok(Some(PackedRecord { record, data }))
+        Ok(Some(PackedRecord { record: response["job"].take(), data, generation: response["generation"].as_i64() }))
     }
 
     /// Sends a MessagePack command like [`Connection::execute`].
@@ -76,13 +79,14 @@ impl Connection {
 /// Returns the job in a MessagePack response to `GetJob`.
 pub(crate) fn record_in(body: &Bytes) -> Option<PackedRecord> {
     let job = field(Raw::parse_response(body).ok()?, "job")?;
-    Some(PackedRecord { record: to_json_value(job.bytes()), data: Ok(payload(body, job)) })
+    Some(PackedRecord { record: to_json_value(job.bytes()), data: Ok(payload(body, job)), generation: None })
 }
 
 /// Works like [`record_in`], but reuses a `response` that is already decoded.
 pub(crate) fn decoded_record(mut response: Value, body: &Bytes) -> Option<PackedRecord> {
     let job = field(Raw::parse_response(body).ok()?, "job")?;
-    Some(PackedRecord { record: response["job"].take(), data: Ok(payload(body, job)) })
+    let generation = response["generation"].as_i64();
+    Some(PackedRecord { record: response["job"].take(), data: Ok(payload(body, job)), generation })
 }
 
 fn payload(body: &Bytes, job: Raw<'_>) -> Option<Bytes> {

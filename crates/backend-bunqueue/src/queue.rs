@@ -10,6 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A schedule list above this size is cached, since the protocol can only return all schedules with their data.
 const LARGE_SCHEDULES_BYTES: usize = 1024 * 1024;
 
+pub(crate) fn counts_query(queue: &str) -> Value {
+    json!({ "cmd": "GetJobCounts", "queue": queue })
+}
+
 impl Client {
     /// Returns the name of `queue` if one is given, and otherwise the names of all queues.
     pub async fn queue_names(&self, queue: Option<&str>) -> Result<Vec<QueueName>, Error> {
@@ -28,7 +32,7 @@ impl Client {
 
     /// Returns the number of jobs in a queue, by the name of their state.
     pub async fn job_counts(&self, queue: &str) -> Result<Value, Error> {
-        Ok(self.connection.query(json!({ "cmd": "GetJobCounts", "queue": queue })).await?["counts"].take())
+        Ok(self.connection.query(counts_query(queue)).await?["counts"].take())
     }
 
     pub async fn queue(&self, name: &str) -> Result<Queue, Error> {

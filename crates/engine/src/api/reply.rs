@@ -246,7 +246,7 @@ pub enum Reply {
     Webhook(WebhookReply),
     /// GetJob: `{ok, job}` with `state`, `returnvalue`, `failedReason`.
     Job(Box<JobRecord>),
-    /// GetJob with `withVersion`: `{ok, job, jobVersion}`.
+    /// GetJob with `withVersion`: `{ok, job, jobVersion, generation}`.
     JobWithVersion(Box<JobRecord>, String),
     /// GetJobByCustomId: `{ok, job}` with `returnvalue`, `failedReason`, without `state`.
     JobByCustomId(Box<JobRecord>),

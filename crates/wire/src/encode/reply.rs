@@ -209,4 +209,5 @@ fn key_record(out: &mut BytesMut, key: &KeyRecord, now: Timestamp) {
 fn job_with_version(map: &mut MapWriter<'_>, record: &JobRecord, version: &str, ctx: EncodeCtx) {
     job::record(map.key("job"), record, Extras::StateAndOutcome, ctx);
     map.str("jobVersion", version);
+    map.int("generation", record.job.generation.0.cast_signed());
 }
