@@ -147,6 +147,23 @@ def test_a_stopped_bring_back_is_not_a_failure(t):
     assert (result["code"], payloads(t)) == ("stopped", [0])
 
 
+@on("onceover")
+def test_a_bring_back_that_is_stopped_before_its_first_add_is_recorded_as_a_stop(t):
+    def has_ended():
+        # A poll can send the same request before the change has started.
+        t.host.rpc({"type": "stopChange", "of": plan})
+        return last_entry()["outcome"] == "failed"
+
+    add_jobs(t, 3)
+    run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes"))
+    change = last_entry()["change"]
+    t.connect(allow_changes=True)
+    plan = t.rpc("bringBackPreview", id=change)["plan"]
+    result = stop_in_flight(t, [b"ListAdds"], "bringBack", plan, lambda: until("the change ends", has_ended), id=change)
+    assert (result["code"], payloads(t)) == ("stopped", [])
+    assert (last_entry()["queue"], last_entry()["detail"]) == ("q", "The change was interrupted.")
+
+
 @on("bunqueue")
 def test_a_lost_connection_is_a_failure_despite_a_stop(t):
     def disconnect():

@@ -11,7 +11,6 @@ use onceover_broker::common::config::data_file;
 use onceover_broker::signals::{Signals, StopSignal};
 use onceover_connect::ServerUrl;
 use onceover_terminal as terminal;
-use onceover_views::text::plural;
 use std::io;
 use std::sync::{Arc, OnceLock};
 use tokio::sync::mpsc;
@@ -138,8 +137,7 @@ impl Recorder {
     pub fn record_bring_back(&self, sent: &onceover_actions::saved::Progress) {
         if let Some(error) = &sent.error {
             self.bring_back_error.get_or_init(|| error.clone());
-        } else if sent.omitted() > 0 {
-            let message = format!("{} could not be brought back.", plural(sent.omitted(), "job"));
+        } else if let Some(message) = sent.omission_note() {
             self.bring_back_error.get_or_init(|| Error::new(ErrorKind::Forbidden, message));
         }
     }
@@ -161,6 +159,8 @@ impl Recorder {
             // Other usage errors are found before a recording exists. This one can quote a payload.
             Completion::Error(error) if error.field == Some(crate::search::FIELD) => return,
             Completion::Normal => None,
+            // The entry counts them instead.
+            Completion::Skipped if refusal == CHANGED && tally.skipped > 1 => None,
             Completion::Skipped => Some(Error::new(ErrorKind::Forbidden, refusal)),
             Completion::Refused(message) => Some(Error::new(ErrorKind::Other, message)),
             Completion::Error(error) => Some(error),

@@ -236,9 +236,8 @@ impl<'a> SavedSource<'a> {
         }
         let copies = self.select(id).await?;
         match interrupt::cancelable(plan.recheck(&copies)).await {
-            Err(error) if error.kind == ErrorKind::Interrupted => {
-                return Ok(ended_early(&error, format!("{error} No job was brought back.")));
-            }
+            // The first add notices the interrupt too, and reports it.
+            Err(error) if error.kind == ErrorKind::Interrupted => {}
             result => result?,
         }
         let queues = plan.queues.clone();
@@ -264,8 +263,12 @@ impl<'a> SavedSource<'a> {
             target,
             ..Ending::of_items(progress.added, !result.ok || progress.omitted() > 0, is_unconfirmed)
         };
-        if let Some(error) = progress.error.filter(|error| error.kind == ErrorKind::Interrupted) {
-            ending = Ending { is_detail_safe: true, ..ending.because(error) };
+        let detail = match &progress.error {
+            Some(error) => (error.kind == ErrorKind::Interrupted).then(|| error.to_string()),
+            None => progress.omission_note(),
+        };
+        if let Some(detail) = detail {
+            ending = Ending { is_detail_safe: true, ..ending.because(detail) };
         }
         Ok(ActionResult { ending: Some(ending), ..result })
     }

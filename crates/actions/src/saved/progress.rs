@@ -53,6 +53,11 @@ impl Progress {
         self.left_out + self.skipped
     }
 
+    /// Counts the omitted jobs for the activity log, which must not quote their reasons.
+    pub fn omission_note(&self) -> Option<String> {
+        (self.omitted() > 0).then(|| format!("{} could not be brought back.", plural(self.omitted(), "job")))
+    }
+
     /// Leaves out the error.
     pub fn message(&self) -> String {
         let mut message = format!("Brought back {}.", plural(self.added, "job"));
