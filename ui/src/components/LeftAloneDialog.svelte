@@ -6,6 +6,7 @@
   import type { Skipped } from '../bindings/Skipped';
   import CopyButton from './CopyButton.svelte';
   import Ident from './Ident.svelte';
+  import Sentence from './Sentence.svelte';
 
   const text = $derived(
     leftAlone.items.map((item) => `${item.queue ? item.id : plainId(item.id)}\t${item.reason}`).join('\n'),
@@ -24,12 +25,12 @@
 </script>
 
 <Modal bind:open={leftAlone.open} title="Skipped" testid="leftAlone" width={560}>
-  <p class="t2">{leftAlone.title}</p>
+  <p class="t2"><Sentence text={leftAlone.title} /></p>
   <ul>
     {#each leftAlone.items as item (`${item.queue}/${item.id}`)}
       <li data-testid="leftAlone.item">
         <button class="link" type="button" onclick={() => show(item)}><Ident text={item.id} id max={40} /></button>
-        <span class="t2">{item.reason}</span>
+        <span class="t2"><Sentence text={item.reason} /></span>
       </li>
     {/each}
   </ul>

@@ -138,10 +138,16 @@ async function performUndo(undo: ActionRequest, target: Target): Promise<void> {
   await (target === LOCAL || target === currentTarget() ? run() : withPermission(target, run));
 }
 
+const BRING_BACK = 'Bring back…';
+
 function offerFor(result: ActionResult, target: Target): ToastOffer | null {
   const left = result.leftAlone;
   const copies = copiesOffer(result, target);
-  if (left.length > 0) return { label: 'Show', run: () => showLeftAlone(result.message, left, copies) };
+  if (left.length > 0) {
+    // Beside the skipped jobs, the short label would seem to mean those.
+    const offer = copies?.label === BRING_BACK ? { ...copies, label: 'Bring back removed jobs…' } : copies;
+    return { label: 'Show', run: () => showLeftAlone(result.message, left, offer) };
+  }
   if (copies) return copies;
   const { seq, jobId } = result;
   if (seq != null) return { label: 'View in Adds', run: () => goAt(target, 'adds', { open: String(seq) }) };
@@ -153,5 +159,5 @@ function copiesOffer({ savedChange: change, canBringBack }: ActionResult, target
   if (!change) return null;
   const show = () => goAt(target, 'jobs', { state: 'removed', change });
   if (canBringBack === false) return { label: 'Show removed jobs', run: show };
-  return { label: 'Bring back…', run: () => (target === currentTarget() ? bringBack(change) : show()) };
+  return { label: BRING_BACK, run: () => (target === currentTarget() ? bringBack(change) : show()) };
 }
