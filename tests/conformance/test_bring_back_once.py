@@ -108,6 +108,27 @@ def test_a_replay_during_the_dialog_counts(broker, is_single):
         assert (result["ok"], wire.call("Count", queue="q")["count"]) == (False, 1)
 
 
+@pytest.mark.parametrize("library", ["bunqueue", "bullmq"])
+def test_a_deferred_add_comes_back_instead_of_its_owner(broker, library):
+    queue = "q" if library == "bunqueue" else "q@bullmq"
+    with broker.connect() as wire, Program(SimpleNamespace(url=f"redis://127.0.0.1:{broker.port}")) as node:
+        for value in ("first", "last"):
+            if library == "bunqueue":
+                push(wire, value, **DEFERRING)
+                wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)
+            else:
+                node.ask("send", "bullmq6", "bull", "q", data={"v": value}, options=BULLMQ_DEFERRING)
+                node.ask("take", "bullmq6", "bull", "q")
+        jobs = {"by": "matching", "queue": queue, "state": None, "filter": ""}
+        plan = broker.rpc({"type": "jobsPreview", "action": "obliterate", "jobs": jobs})["plan"]
+        change = broker.rpc({"type": "obliterateQueue", "queue": queue, "plan": plan})["savedChange"]
+    preview = broker.rpc({"type": "bringBackPreview", "id": change})
+    contains(preview["warning"], "A later deferred add")
+    assert broker.rpc({"type": "bringBack", "id": change, "plan": preview["plan"]})["ok"]
+    assert [row["data"] for row in rows("jobs", "--port", broker.port)] == [{"v": "last"}]
+    assert rows("activity", **broker.activity_env)[0]["detail"] == "1 job could not be brought back."
+
+
 def test_a_replay_of_a_deferred_add_counts(broker):
     replay = ["replay", "--port", broker.port, "--queue", "q", "--yes"]
     with broker.connect() as wire:

@@ -409,6 +409,15 @@ def test_the_removed_tab_offers_a_change_until_it_is_back(t):
 
 
 @on("bullmq")
+def test_the_removed_tab_then_offers_the_change_before(t):
+    changes = [run(*in_queue(t, "remove", t.server.add("q"), "--yes")).stderr.split()[-1] for _ in range(2)]
+    t.connect(allow_changes=True)
+    confirm(t, "bringBack", id=changes[1])
+    page = t.rpc("jobs", removed="only", limit=10)
+    assert (page["savedChange"], page["canBringBack"]) == (changes[0], True)
+
+
+@on("bullmq")
 def test_a_flow_can_only_be_read_or_replayed_locally(t):
     parent, child = t.server.add_flow("q")
     t.at = t.rpc("openPlace", address=t.address)["address"]

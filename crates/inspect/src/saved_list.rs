@@ -105,11 +105,10 @@ impl<'a> SavedSource<'a> {
         let in_queue = copies.saturating_sub(overlap.copies.len() as u64);
         let mut found = Found { in_queue, overlap, ..Found::default() };
         if is_shown {
-            found.last_change =
-                self.archive.page(&selection, i64::MAX).map_err(storage)?.first().map(|job| job.change.clone());
-            if found.last_change.is_some() {
-                let last = Selection { change: found.last_change.clone(), ..selection.clone() };
-                found.can_bring_back = Some(self.archive.can_bring_back(&last).map_err(storage)?);
+            if let Some(newest) = self.archive.page(&selection, i64::MAX).map_err(storage)?.first() {
+                let undoable = self.archive.last_undoable_change(&selection).map_err(storage)?;
+                found.can_bring_back = Some(undoable.is_some());
+                found.last_change = undoable.or_else(|| Some(newest.change.clone()));
             }
             self.read_rows(query, &selection, &mut found).await?;
         }

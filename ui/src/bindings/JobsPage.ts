@@ -44,7 +44,7 @@ roughlySorted?: string,
  */
 removed?: number, 
 /**
- * In a list of removed jobs, the last change that has saved one.
+ * In a list of removed jobs, the last change that can be undone, or else the last that has saved one.
  */
 savedChange?: string, 
 /**

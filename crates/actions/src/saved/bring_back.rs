@@ -53,8 +53,8 @@ pub struct BringBack {
     is_single: bool,
     /// The prediction for the first job.
     prediction: Option<String>,
-    /// The copies that share their key with a later job.
-    superseded: HashSet<i64>,
+    /// The copies that share their key with a later job, and for each whether that is its deferred add.
+    superseded: HashMap<i64, bool>,
     skipped: Remarks,
     warnings: Remarks,
 }
@@ -270,9 +270,12 @@ impl BringBack {
         plan: &AddJob,
         facts: &mut QueueFacts,
     ) -> Result<bool> {
-        // The last add with `replace` wins.
-        if plan.prediction.add.dedup.replace && self.superseded.contains(&saved.number) {
-            self.skipped.add("superseded", saved, format!("A later job of this change has the same key. {SAME_KEY}"));
+        // The last add wins if it has `replace`, or was deferred so that the last payload would run.
+        if let Some(&is_deferred) = self.superseded.get(&saved.number)
+            && (is_deferred || plan.prediction.add.dedup.replace)
+        {
+            let later = if is_deferred { "deferred add" } else { "job" };
+            self.skipped.add(later, saved, format!("A later {later} of this change has the same key. {SAME_KEY}"));
             return Ok(false);
         }
         if !creates_work(plan) {

@@ -125,5 +125,5 @@ pub fn last_saved(archive: &Archive) -> Option<(Job, bool)> {
     }
     let selection = Selection { change: Some(archive.change.clone()), ..select(archive, None).ok()? };
     let last = archive.page(&selection, i64::MAX).ok()?.into_iter().next()?;
-    Some((last.copy.job, archive.can_bring_back(&selection).ok()?))
+    Some((last.copy.job, archive.last_undoable_change(&selection).ok()?.is_some()))
 }

@@ -7,7 +7,7 @@ use onceover_backend::budget::{CALL_TIMEOUT, ROUND_TRIP_BYTES};
 use onceover_backend::saved::{CopyFacts, CopyMatch, JobCopy, deferred_id};
 use onceover_backend::{Content, Job, JobState, QueueName};
 use rusqlite::{OptionalExtension, Row, TransactionBehavior};
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::atomic::Ordering;
 
 const PAGE_ROWS_MAX: usize = 200;
@@ -256,14 +256,14 @@ impl Archive {
         self.store.read(|connection| Ok(connection.query_row(query, [], |row| row.get(0))?))
     }
 
-    /// Returns whether any of the selected jobs can be brought back.
-    pub fn can_bring_back(&self, selection: &Selection) -> Result<bool, String> {
+    /// Returns the latest change that has a selected job that can be brought back.
+    pub fn last_undoable_change(&self, selection: &Selection) -> Result<Option<String>, String> {
         let condition = selection.condition();
-        // The selected change is usually the newest.
+        // That change is usually the newest.
         let query = format!(
-            "SELECT 1 FROM jobs NOT INDEXED WHERE {CAN_BRING_BACK} AND {condition} AND {STATUS} != 'present' ORDER BY number DESC"
+            "SELECT change FROM jobs NOT INDEXED WHERE {CAN_BRING_BACK} AND {condition} AND {STATUS} != 'present' ORDER BY number DESC"
         );
-        self.store.read(|connection| Ok(connection.prepare(&query)?.exists([])?))
+        self.store.read(|connection| Ok(connection.query_row(&query, [], |row| row.get(0)).optional()?))
     }
 
     /// Counts the copies of this change that have a [`JobCopy::tie`].
@@ -292,19 +292,22 @@ impl Archive {
         })
     }
 
-    /// Returns the numbers of the selected jobs whose key a later one has too.
-    pub fn superseded(&self, selection: &Selection) -> Result<HashSet<i64>, String> {
+    /// Returns the numbers of the selected jobs whose key a later one has too, and for each whether that is its deferred add.
+    /// A deferred add has no time, so it counts as later only if the selection has one job with its key.
+    pub fn superseded(&self, selection: &Selection) -> Result<HashMap<i64, bool>, String> {
         let condition = selection.condition();
         let query = format!(
-            "SELECT number FROM (
-               SELECT number, row_number() OVER (PARTITION BY queue, key ORDER BY added_at DESC, length(id) DESC, id DESC) AS age
+            "SELECT number, is_pair FROM (
+               SELECT number, is_deferred, count(*) OVER same_key = 2 AND sum(is_deferred) OVER same_key = 1 AS is_pair,
+                 row_number() OVER (same_key ORDER BY added_at DESC, length(id) DESC, id DESC) AS age
                FROM jobs WHERE key IS NOT NULL AND tie IS NULL AND {STATUS} != 'present' AND {condition}
-             ) WHERE age > 1"
+               WINDOW same_key AS (PARTITION BY queue, key)
+             ) WHERE iif(is_pair, NOT is_deferred, age > 1)"
         );
         self.store.read(|connection| {
             let mut statement = connection.prepare(&query)?;
-            let numbers = statement.query_map([], |row| row.get(0))?.collect::<Result<HashSet<i64>, _>>()?;
-            Ok(numbers)
+            let rows = statement.query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?;
+            Ok(rows.collect::<Result<_, _>>()?)
         })
     }
 

@@ -42,7 +42,7 @@ pub struct JobsPage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub removed: Option<u64>,
-    /// In a list of removed jobs, the last change that has saved one.
+    /// In a list of removed jobs, the last change that can be undone, or else the last that has saved one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub saved_change: Option<String>,
