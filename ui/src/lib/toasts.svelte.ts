@@ -112,6 +112,8 @@ class Toasts {
   /** Sends new messages to `dialog`, until `detach` is called. */
   attach(dialog: DialogMessages): void {
     this.dialogs = [...this.dialogs, dialog];
+    // A dialog hides the toasts, and a removed element gets no `pointerleave`.
+    this.held = null;
   }
 
   /** Passes a closed dialog's errors and recent results to the dialog below it, or to the page. */

@@ -1,10 +1,11 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { SUCCESS_MS, toasts, UNDO_MS } from './toasts.svelte';
+import { DialogMessages, SUCCESS_MS, toasts, UNDO_MS } from './toasts.svelte';
 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => {
-  vi.advanceTimersByTime(UNDO_MS * 2);
   for (const toast of [...toasts.list]) toasts.close(toast.id);
+  // The timer stops once the list is empty, so that the next test starts its own.
+  vi.advanceTimersByTime(UNDO_MS);
   vi.useRealTimers();
 });
 
@@ -31,6 +32,16 @@ it('an undo is offered for ten seconds, longer while the pointer is on it', () =
   expect(toasts.undoLast()).toBe(true);
   expect(undo).toHaveBeenCalledOnce();
   expect(toasts.undoLast()).toBe(false);
+});
+
+it('a toast that was under the pointer when a dialog opened still fades', () => {
+  toasts.done('Saved.');
+  toasts.held = toasts.list[0]!.id;
+  const dialog = new DialogMessages();
+  toasts.attach(dialog);
+  toasts.detach(dialog);
+  vi.advanceTimersByTime(SUCCESS_MS + 500);
+  expect(toasts.list).toEqual([]);
 });
 
 it('three at most, the newest', () => {
