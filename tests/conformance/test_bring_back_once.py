@@ -10,7 +10,7 @@ from attach.servers import Program
 from conformance.drivers import HOUR
 from conformance.test_copy_matches import DEFERRING as BULLMQ_DEFERRING
 from conformance.test_replace_races import ADD_MARKERS, confirm_with_race
-from conformance.test_saved_jobs import copies, in_queue, on, rows, run, undo
+from conformance.test_saved_jobs import confirm, copies, in_queue, on, rows, run, undo
 from conformance.test_saved_local import DEFERRING, push
 from kit.assertions import contains
 from kit.mcp import Mcp
@@ -287,3 +287,23 @@ def test_deleting_the_file_during_a_removal_gives_a_warning(t):
         t.server.add("q")
     _, error, _ = confirm_with_race(t, ["remove", "--all", "--state", "waiting"], delete_file, lambda chunk: b"Cancel" in chunk)
     contains(error, "No copy was saved", "deleted or replaced")
+
+
+@on("bullmq", "bunqueue")
+def test_the_removed_tab_offers_a_change_until_it_is_back(t):
+    run(*in_queue(t, "remove", t.server.add("q"), "--yes"))
+    t.at = t.rpc("openPlace", address=t.address)["address"]
+    t.change("allowChanges", allowed=True)
+    page = t.rpc("jobs", removed="only", limit=10)
+    confirm(t, "bringBack", id=page["savedChange"])
+    assert (page["canBringBack"], t.rpc("jobs", removed="only", limit=10)["canBringBack"]) == (True, False)
+    assert ("q", "Brought back 1 removed job in `q`") in [(entry["queue"], entry["summary"]) for entry in rows("activity")]
+
+
+@on("bullmq")
+def test_the_removed_tab_then_offers_the_change_before(t):
+    changes = [run(*in_queue(t, "remove", t.server.add("q"), "--yes")).stderr.split()[-1] for _ in range(2)]
+    t.connect(allow_changes=True)
+    confirm(t, "bringBack", id=changes[1])
+    page = t.rpc("jobs", removed="only", limit=10)
+    assert (page["savedChange"], page["canBringBack"]) == (changes[0], True)

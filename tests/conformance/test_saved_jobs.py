@@ -397,26 +397,6 @@ def test_an_invalid_size_limit_does_not_prevent_copies(t):
     assert [row["id"] for row in copies(t.address)] == [job]
 
 
-@on("bullmq", "bunqueue")
-def test_the_removed_tab_offers_a_change_until_it_is_back(t):
-    run(*in_queue(t, "remove", t.server.add("q"), "--yes"))
-    t.at = t.rpc("openPlace", address=t.address)["address"]
-    t.change("allowChanges", allowed=True)
-    page = t.rpc("jobs", removed="only", limit=10)
-    confirm(t, "bringBack", id=page["savedChange"])
-    assert (page["canBringBack"], t.rpc("jobs", removed="only", limit=10)["canBringBack"]) == (True, False)
-    assert ("q", "Brought back 1 removed job in `q`") in [(entry["queue"], entry["summary"]) for entry in rows("activity")]
-
-
-@on("bullmq")
-def test_the_removed_tab_then_offers_the_change_before(t):
-    changes = [run(*in_queue(t, "remove", t.server.add("q"), "--yes")).stderr.split()[-1] for _ in range(2)]
-    t.connect(allow_changes=True)
-    confirm(t, "bringBack", id=changes[1])
-    page = t.rpc("jobs", removed="only", limit=10)
-    assert (page["savedChange"], page["canBringBack"]) == (changes[0], True)
-
-
 @on("bullmq")
 def test_a_flow_can_only_be_read_or_replayed_locally(t):
     parent, child = t.server.add_flow("q")
