@@ -20,6 +20,13 @@ from kit.proxy import Disconnect
 pytestmark = pytest.mark.usefixtures("own_activity_log")
 
 
+@pytest.fixture
+def shared_files(broker, own_activity_log, monkeypatch):
+    """Lets commands share the UI's files."""
+    for name, value in broker.activity_env.items():
+        monkeypatch.setenv(name, value)
+
+
 def remove(t, job):
     return run(*in_queue(t, "remove", job, "--yes")).stderr
 
@@ -290,6 +297,7 @@ def test_deleting_the_file_during_a_removal_gives_a_warning(t):
 
 
 @on("bullmq", "bunqueue")
+@pytest.mark.usefixtures("shared_files")
 def test_the_removed_tab_offers_a_change_until_it_is_back(t):
     run(*in_queue(t, "remove", t.server.add("q"), "--yes"))
     t.at = t.rpc("openPlace", address=t.address)["address"]
@@ -301,6 +309,7 @@ def test_the_removed_tab_offers_a_change_until_it_is_back(t):
 
 
 @on("bullmq")
+@pytest.mark.usefixtures("shared_files")
 def test_the_removed_tab_then_offers_the_change_before(t):
     changes = [run(*in_queue(t, "remove", t.server.add("q"), "--yes")).stderr.split()[-1] for _ in range(2)]
     t.connect(allow_changes=True)
