@@ -21,3 +21,10 @@ def t(server, running, broker):
     driver.clear()
     with Proxy(driver.port) as proxy:
         yield Session(broker, driver, proxy, "q")
+
+
+@pytest.fixture
+def shared_files(broker, own_activity_log, monkeypatch):
+    """Lets commands share the UI's files."""
+    for name, value in broker.activity_env.items():
+        monkeypatch.setenv(name, value)

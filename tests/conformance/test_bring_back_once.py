@@ -20,13 +20,6 @@ from kit.proxy import Disconnect
 pytestmark = pytest.mark.usefixtures("own_activity_log")
 
 
-@pytest.fixture
-def shared_files(broker, own_activity_log, monkeypatch):
-    """Lets commands share the UI's files."""
-    for name, value in broker.activity_env.items():
-        monkeypatch.setenv(name, value)
-
-
 def remove(t, job):
     return run(*in_queue(t, "remove", job, "--yes")).stderr
 

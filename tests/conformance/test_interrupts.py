@@ -18,13 +18,8 @@ from kit.mcp import Mcp
 from kit.prompt import Prompt
 from kit.proxy import Relay
 
+pytestmark = pytest.mark.usefixtures("shared_files")
 REMOVAL = (b"Cancel", b"-- Removes")
-
-
-@pytest.fixture(autouse=True)
-def shared_files(broker, own_activity_log, monkeypatch):
-    for name, value in broker.activity_env.items():
-        monkeypatch.setenv(name, value)
 
 
 @pytest.fixture

@@ -30,10 +30,8 @@ def on(*names):
 
 
 @pytest.fixture(autouse=True)
-def file(broker, own_activity_log, monkeypatch):
+def file(broker, shared_files):
     """Lets commands share the UI's files, and returns the one with the copies."""
-    for name, value in broker.activity_env.items():
-        monkeypatch.setenv(name, value)
     return Path(broker.activity_env["ONCEOVER_SAVED_JOBS"])
 
 
