@@ -123,7 +123,7 @@ def test_a_deferred_add_comes_back_instead_of_its_owner(broker, library):
         plan = broker.rpc({"type": "jobsPreview", "action": "obliterate", "jobs": jobs})["plan"]
         change = broker.rpc({"type": "obliterateQueue", "queue": queue, "plan": plan})["savedChange"]
     preview = broker.rpc({"type": "bringBackPreview", "id": change})
-    contains(preview["warning"], "A later deferred add")
+    contains(preview["warning"], "A later deferred add", "older payload")
     assert broker.rpc({"type": "bringBack", "id": change, "plan": preview["plan"]})["ok"]
     assert [row["data"] for row in rows("jobs", "--port", broker.port)] == [{"v": "last"}]
     assert rows("activity", **broker.activity_env)[0]["detail"] == "1 job could not be brought back."

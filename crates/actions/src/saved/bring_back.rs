@@ -36,6 +36,8 @@ const CONCURRENT: &str = "Another command or window has just brought the job bac
 const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free, or remove the other job first.";
 const SAME_KEY: &str =
     "The copy is kept. Bring it back on its own once the key is free: on the Removed tab, or with `--removed ID`.";
+const OLDER_PAYLOAD: &str =
+    "The copy is kept. Bringing it back on its own would make its older payload the last to run.";
 
 /// The plan to bring back the selected copies.
 #[derive(Default)]
@@ -275,7 +277,7 @@ impl BringBack {
             && (is_deferred || plan.prediction.add.dedup.replace)
         {
             let later = if is_deferred { "deferred add" } else { "job" };
-            self.skipped.add(later, saved, format!("A later {later} of this change has the same key. {SAME_KEY}"));
+            self.skipped.add(later, saved, format!("A later {later} of this change has the same key. {OLDER_PAYLOAD}"));
             return Ok(false);
         }
         if !creates_work(plan) {
