@@ -1,6 +1,8 @@
 """A copy counts as brought back exactly if its own work was added again."""
+import json
 import os
 import re
+import urllib.request
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -12,7 +14,7 @@ from conformance.test_copy_matches import DEFERRING as BULLMQ_DEFERRING
 from conformance.test_replace_races import ADD_MARKERS, confirm_with_race
 from conformance.test_saved_jobs import confirm, copies, in_queue, on, rows, run, undo
 from conformance.test_saved_local import DEFERRING, push
-from kit.assertions import contains
+from kit.assertions import PATIENCE_S, contains
 from kit.mcp import Mcp
 from kit.prompt import Prompt
 from kit.proxy import Disconnect
@@ -127,6 +129,9 @@ def test_a_deferred_add_comes_back_instead_of_its_owner(broker, library):
     assert broker.rpc({"type": "bringBack", "id": change, "plan": preview["plan"]})["ok"]
     assert [row["data"] for row in rows("jobs", "--port", broker.port)] == [{"v": "last"}]
     assert rows("activity", **broker.activity_env)[0]["detail"] == "1 job could not be brought back."
+    # The job would be skipped every time.
+    assert broker.rpc({"type": "jobs", "removed": "only", "limit": 10})["canBringBack"] is False
+    assert "--change" not in run("jobs", "--port", broker.port, "--removed", **broker.activity_env).stderr
 
 
 def test_a_replay_of_a_deferred_add_counts(broker):
@@ -204,11 +209,12 @@ def test_every_view_of_a_logged_job_says_that_it_was_brought_back_or_replayed(br
                 push(wire, job, jobId=job)
             else:
                 node.ask("send", "bullmq6", "bull", "q", options={"jobId": job})
-    run("remove", *queue, "--all", "--state", "waiting", "--yes", **broker.activity_env)
+    change = run("remove", *queue, "--all", "--state", "waiting", "--yes", **broker.activity_env).stderr.split()[-1]
     run("replay", *queue, "--removed", back, "--yes", **broker.activity_env)
     listed = broker.rpc({"type": "jobs", "removed": "only", "limit": 10})["rows"]
     assert sorted((row["id"].endswith(back), row["removed"].get("isBroughtBack")) for row in listed) == [(False, None), (True, True)]
     for row in listed:
+        assert row["removed"]["change"] == change
         drawer = broker.rpc({"type": "jobRecord", "id": f"removed:{row['removed']['seq']}"})
         assert (drawer["row"]["removed"], "already brought back" in drawer.get("note", "")) == (row["removed"], row["id"].endswith(back))
     shown = run("jobs", *queue, "--removed", "--id", back, **broker.activity_env)
@@ -218,6 +224,9 @@ def test_every_view_of_a_logged_job_says_that_it_was_brought_back_or_replayed(br
     def replays():
         listed = broker.rpc({"type": "jobs", "removed": "only", "limit": 10})["rows"]
         in_ui = next(row["removed"].get("replayedBy") for row in listed if row["removed"]["seq"] == 2)
+        request = urllib.request.Request(f"{broker.url}/adds?system=all&removed=true", headers={"Authorization": f"Bearer {broker.token}"})
+        with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
+            assert next(add["record"].get("replayedBy") for add in json.load(response)["adds"] if add["seq"] == 2) == in_ui
         return in_ui, [row.get("replayedBy") for row in rows("jobs", *queue, "--removed", **broker.activity_env) if row["id"] == "a/removed"][-1]
 
     assert replays() == (None, None)

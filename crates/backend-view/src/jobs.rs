@@ -290,6 +290,7 @@ impl Cache {
             removed: None,
             saved_change: None,
             can_bring_back: None,
+            missing_copies: None,
             revision: self.revision,
             now: self.now(),
             next: (!is_complete || end < search.rows.len()).then(|| end.to_string()),

@@ -151,7 +151,7 @@ pub struct RecordedJob {
     pub edits: Vec<PayloadEdit>,
     /// Whether the record ends at a [gap](LogGap). A job that has the ID now may be another one.
     pub is_lost: bool,
-    /// See [`RowLinks::replayed_by`]. Only `ListAdds` sets it.
+    /// See [`RowLinks::replayed_by`]. Only lists of adds set it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replayed_by: Option<u64>,
 }

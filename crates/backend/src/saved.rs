@@ -147,9 +147,6 @@ pub struct CopyFacts {
     pub is_same_server: bool,
     /// The job that the last replay created, if that was confirmed.
     pub brought_back_as: Option<String>,
-    /// False if the job has a [`Tie`], or is back already.
-    #[serde(skip)]
-    pub can_bring_back: bool,
 }
 
 /// What a job belongs to.

@@ -2,6 +2,7 @@
 
 use crate::adds::time;
 use crate::job_row::{cells, state_label};
+use crate::removed::ListedRemovals;
 use crate::search::JobMatcher;
 use crate::{CHANGED, note};
 use onceover_actions::jobs::not_found;
@@ -19,7 +20,7 @@ use onceover_views::text::queue::GONE_JOB;
 use onceover_views::text::queue::job_note;
 use onceover_views::text::queue_health::stalls_sentence;
 use onceover_views::text::record::{edit_text, run_text};
-use onceover_views::text::{plural, shell, visible};
+use onceover_views::text::{plural, visible};
 use serde::Serialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -90,11 +91,10 @@ pub async fn list(
     let JobsOptions { queue, states, search, change, limit, removed, json } = options;
     let matcher = JobMatcher::new(backend, &search).await?;
     let query = JobsQuery { states: states.clone(), removed, ..JobsQuery::default() };
-    let mut pages = matcher.list_any(backend, archive, queue.as_deref(), query, change).await?;
+    let mut pages = matcher.list_any(backend, archive, queue.as_deref(), query, change.clone()).await?;
     let (mut rows, mut found, mut too_large) = (Vec::new(), 0, None);
     let mut has_gone = false;
-    let mut undo = None;
-    let mut undo_removed_at = None;
+    let mut removals = ListedRemovals::default();
     while found <= limit
         && let Some(page) = pages.next().await?
     {
@@ -103,15 +103,7 @@ pub async fn list(
         found += page.rows.len();
         for mut job in page.rows.into_iter().take(remaining) {
             has_gone |= job.state == JobState::Gone && !removed;
-            // A broker's add log lists jobs in the order of their adds.
-            if (undo.is_none() || job.removed_at > undo_removed_at)
-                && let Some(saved) = job.links.saved.as_ref().filter(|saved| saved.can_bring_back)
-            {
-                let queue = job.queue.to_string();
-                undo_removed_at = job.removed_at;
-                undo =
-                    shell::flags_only("replay", &address.arguments(), &[("queue", &queue), ("change", &saved.change)]);
-            }
+            removals.record(&job);
             if !json {
                 rows.push(cells(&job));
                 continue;
@@ -130,7 +122,7 @@ pub async fn list(
         let time = if removed { "REMOVED" } else { "ADDED" };
         terminal::print_table(["ID", "QUEUE", "NAME", "STATE", time, "ERROR OR PAYLOAD"], rows);
     }
-    if let (Some(command), false) = (undo, json) {
+    if !json && let Some(command) = removals.undo_command(archive, address)? {
         note(format!(
             "To bring back the jobs of the latest listed removal that can be undone:\n  {command}\nFor one job, pass --removed ID instead of --change."
         ));
@@ -139,7 +131,9 @@ pub async fn list(
         note(GONE_JOB);
     }
     if found == 0 {
-        note(pages.empty_note(if removed { "No removed jobs found." } else { "No jobs found." }));
+        let missing = crate::removed::explain_change(archive, queue.as_deref(), change)?;
+        let none_found = if removed { "No removed jobs found." } else { "No jobs found." };
+        note(missing.unwrap_or_else(|| pages.empty_note(none_found)));
         note_unsupported_filter(&search);
         let query = JobsQuery { states, removed: true, ..JobsQuery::default() };
         if !removed

@@ -7,8 +7,8 @@ use onceover_args::saved::SavedOptions;
 use onceover_backend::{
     Backend, Error, ErrorKind, Job, JobDetail, JobsQuery, NameMatch, Omission, Page, Pages, System, async_trait,
 };
-use onceover_connect::AllQueues;
-use onceover_views::text::visible;
+use onceover_connect::{AllQueues, ServerUrl};
+use onceover_views::text::{shell, visible};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
@@ -122,6 +122,41 @@ pub async fn exists(server: &AllQueues, archive: &Archive, queue: &str, id: &str
 
 pub fn not_found(queue: &str, id: &str) -> String {
     format!("No removed job {} was found in {}.", visible(id), visible(queue))
+}
+
+/// Explains an empty list of one change's jobs. Returns `None` without a change, or if a filter has hidden its jobs.
+pub fn explain_change(archive: &Archive, queue: Option<&str>, change: Option<String>) -> Result<Option<String>, Error> {
+    if change.is_none() {
+        return Ok(None);
+    }
+    saved::explain_missing(archive, &Selection { change, ..saved::select(archive, queue)? })
+}
+
+/// The time, change and queue of each listed job that has a copy. A broker's add log does not list jobs in the order of their removals.
+#[derive(Default)]
+pub struct ListedRemovals(BTreeSet<(Option<i64>, String, String)>);
+
+impl ListedRemovals {
+    pub fn record(&mut self, job: &Job) {
+        if let Some(saved) = &job.links.saved {
+            self.0.insert((job.removed_at, saved.change.clone(), job.queue.to_string()));
+        }
+    }
+
+    /// Returns the command that undoes the latest of the removals that can be undone.
+    pub fn undo_command(&self, archive: &Archive, address: &ServerUrl) -> Result<Option<String>, Error> {
+        let mut checked = HashSet::new();
+        for (_, change, queue) in self.0.iter().rev() {
+            if !checked.insert((change, queue)) {
+                continue;
+            }
+            let selection = Selection { change: Some(change.clone()), ..saved::select(archive, Some(queue))? };
+            if archive.last_undoable_change(&selection).map_err(storage)?.is_some() {
+                return Ok(shell::flags_only("replay", &address.arguments(), &[("queue", queue), ("change", change)]));
+            }
+        }
+        Ok(None)
+    }
 }
 
 /// Lists the add log's removed jobs, and then the copies of other jobs.

@@ -111,7 +111,7 @@ pub fn explain_adds(core: &CoreView<'_>, page: &mut Value) {
             row["end"] = json!(end);
         }
         if has_record {
-            row["record"] = entry.recorded_job().as_ref().map(record_row).into();
+            row["record"] = core.add_log.listed_job(entry).as_ref().map(record_row).into();
         }
     }
 }

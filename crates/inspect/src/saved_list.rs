@@ -41,6 +41,7 @@ struct Found {
     total: Option<u64>,
     last_change: Option<String>,
     can_bring_back: Option<bool>,
+    missing_copies: Option<String>,
     overlap: Arc<Overlap>,
 }
 
@@ -68,7 +69,7 @@ impl<'a> SavedSource<'a> {
             page.removed = Some(page.removed.unwrap_or(0) + found.in_queue);
             for row in &mut page.rows {
                 if has_log && note.is_none() {
-                    note = self.mark_brought_back(row).err().map(|error| error.message);
+                    note = self.link_copy(row).err().map(|error| error.message);
                 }
             }
             if !is_shown {
@@ -87,18 +88,23 @@ impl<'a> SavedSource<'a> {
             page.rows.splice(..0, found.rows);
             page.saved_change = found.last_change;
             page.can_bring_back = found.can_bring_back;
+            page.missing_copies = found.missing_copies;
             Ok(Reply::Jobs(page))
         })
     }
 
     async fn search(self, query: &JobsQuery) -> Result<Found, ApiError> {
         let mut selection = self.listed(query.queue.as_deref(), query.change.clone())?;
-        if selection.queues.is_empty() {
-            return Ok(Found { total: Some(0), ..Found::default() });
-        }
         let is_shown = query.removed == Some(RemovedJobs::Only);
         if is_shown {
             selection = self.open(selection).await?.selection;
+        }
+        let missing_copies = match selection.change {
+            Some(_) => saved::explain_missing(self.archive, &selection)?,
+            None => None,
+        };
+        if selection.queues.is_empty() || missing_copies.is_some() {
+            return Ok(Found { total: Some(0), missing_copies, ..Found::default() });
         }
         let copies = self.archive.count(&selection).map_err(storage)?;
         let overlap = self.overlap(&selection, copies).await?;
@@ -187,14 +193,14 @@ impl<'a> SavedSource<'a> {
     /// Returns the add log's record of a removed job, and says whether it was brought back or replayed.
     pub async fn record(self, query: BrokerQuery) -> Result<Reply, ApiError> {
         let Reply::Job(mut detail) = self.inspector.query_broker(query).await? else { return Err(unexpected_reply()) };
-        let note = self.mark_brought_back(&mut detail.row).unwrap_or_else(|error| Some(error.message));
+        let note = self.link_copy(&mut detail.row).unwrap_or_else(|error| Some(error.message));
         let replay = detail.row.removed.as_ref().and_then(|removal| removal.replayed_by);
         detail.note = note.or(replay.map(text::replayed_by)).or(detail.note.take());
         Ok(Reply::Job(detail))
     }
 
-    /// Marks a row from the add log if the job's copy was brought back, and returns a note about that.
-    fn mark_brought_back(self, row: &mut JobRow) -> Result<Option<String>, ApiError> {
+    /// Adds the facts of its copy to a row from the add log. Returns a note if the job was brought back.
+    fn link_copy(self, row: &mut JobRow) -> Result<Option<String>, ApiError> {
         let Some(removal) = &mut row.removed else { return Ok(None) };
         if row.state == backend_state_view(JobState::Completed) {
             return Ok(None);
@@ -208,6 +214,7 @@ impl<'a> SavedSource<'a> {
         let job =
             Job { id: id.to_owned(), queue, added_at: row.created_at, removed_at: Some(removal.at), ..Job::default() };
         let Some(copy) = saved::copies_of_logged(self.archive, &selection, &job)?.pop() else { return Ok(None) };
+        removal.change = Some(copy.change.clone());
         removal.is_brought_back = copy.replayed_as.is_some().then_some(true);
         Ok(text::replayed(&copy))
     }
@@ -219,17 +226,14 @@ impl<'a> SavedSource<'a> {
 
     fn row(self, saved: &SavedJob, facts: &JobFacts<'_>) -> JobRow {
         let job = &saved.copy.job;
-        let copy = SavedCopy {
-            id: format!("{PREFIX}{}", saved.number),
-            change: saved.change.clone(),
-            is_confirmed: saved.is_confirmed,
-        };
+        let copy = SavedCopy { id: format!("{PREFIX}{}", saved.number), is_confirmed: saved.is_confirmed };
         let removal = Removal {
             at: job.removed_at.unwrap_or(0),
             seq: 0,
             is_lost: None,
             is_brought_back: saved.replayed_as.is_some().then_some(true),
             replayed_by: None,
+            change: Some(saved.change.clone()),
             copy: Some(copy),
         };
         JobRow {

@@ -335,6 +335,8 @@ export interface RemovedJob extends Job {
   /** The newest 100 runs, oldest first. */
   runs: Run[];
   omittedRuns: number;
+  /** The number of the add that has replayed the job, if that replay is pending or has completed. */
+  replayedBy?: number;
 }
 
 export interface Run {

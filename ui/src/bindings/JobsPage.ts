@@ -50,4 +50,8 @@ savedChange?: string,
 /**
  * Whether any listed job of that change can be brought back.
  */
-canBringBack?: boolean, };
+canBringBack?: boolean, 
+/**
+ * Explains why the requested change has no copies.
+ */
+missingCopies?: string, };

@@ -19,6 +19,10 @@ isBroughtBack?: boolean,
  */
 replayedBy?: number, 
 /**
+ * The change that removed the job, if it has saved a copy.
+ */
+change?: string, 
+/**
  * Set for a saved copy, whose `seq` is 0.
  */
 copy?: SavedCopy, };

@@ -2,10 +2,6 @@
 
 export type SavedCopy = { id: string, 
 /**
- * The change that removed the job.
- */
-change: string, 
-/**
  * Whether the server has confirmed the removal.
  */
 isConfirmed: boolean, };

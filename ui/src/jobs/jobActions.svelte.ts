@@ -178,8 +178,8 @@ const COPY_ACTIONS: RowAction<JobRow>[] = [
     icon: 'redo',
     changes: true,
     needs: 'replay',
-    hidden: (row) => !row.removed?.copy,
-    run: (row) => row.removed?.copy && bringBack(row.removed.copy.change),
+    hidden: (row) => !row.removed?.change,
+    run: (row) => row.removed?.change && bringBack(row.removed.change),
   },
   {
     id: 'replayLocally',

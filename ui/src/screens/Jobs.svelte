@@ -397,7 +397,8 @@
     {/if}
   {/snippet}
   {#snippet nothing()}
-    {#if isRemovedList}<p>
+    {#if pager.last?.missingCopies}<p><Sentence text={pager.last.missingCopies} /></p>
+    {:else if isRemovedList}<p>
         {supports('addLog')
           ? 'The add log has no removed jobs.'
           : 'Unfinished and failed jobs that you remove with Onceover stay here for 7 days.'}

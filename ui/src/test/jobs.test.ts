@@ -207,6 +207,23 @@ it('a stopped removal closes its dialog, and is not an error', async () => {
   );
 });
 
+it('a job from the add log offers to bring back its whole removal', async () => {
+  host.handlers.jobs = () => jobsPage([jobRow({ state: 'gone', removed: { at: NOW, seq: 3, change: 'c1' } })]);
+  location.hash = '#/jobs?state=removed';
+  const { user, rows } = await open();
+  await user.pointer({ keys: '[MouseRight]', target: rows[0]! });
+  await user.click(await screen.findByText('Bring back all removed with it…'));
+  await waitFor(() => expect(host.sent('bringBackPreview')).toEqual([{ type: 'bringBackPreview', id: 'c1' }]));
+});
+
+it('the empty list of one change says why it has no copies', async () => {
+  host.handlers.jobs = () => ({ ...jobsPage([]), missingCopies: 'The change has no saved copies.' });
+  location.hash = '#/jobs?state=removed&change=c1';
+  render(App);
+  await screen.findByText('The change has no saved copies.');
+  expect(screen.queryByText('The add log has no removed jobs.')).toBeNull();
+});
+
 it('the list menu has the actions on copies while a drawer hides their buttons', async () => {
   host.handlers.jobs = () => ({ ...jobsPage([waiting]), savedChange: 'c1', canBringBack: true });
   location.hash = `#/jobs?state=removed&open=${waiting.id}`;

@@ -3,7 +3,7 @@
 use super::original_adds::OriginalAdds;
 use super::presence::{self, Presence};
 use super::repetition::Repetition;
-use super::{Copies, Progress, storage, text};
+use super::{Copies, Progress, explain_missing, storage, text};
 use crate::ActionError;
 use crate::adds::{self, AddReport, Warnings};
 use onceover_activity::saved::SavedJob;
@@ -55,6 +55,8 @@ pub struct BringBack {
     is_single: bool,
     /// The prediction for the first job.
     prediction: Option<String>,
+    /// Why no copy is selected.
+    missing: Option<String>,
     /// The copies that share their key with a later job, and for each whether that is its deferred add.
     superseded: HashMap<i64, bool>,
     skipped: Remarks,
@@ -134,7 +136,8 @@ impl BringBack {
         Box::pin(async move {
             let superseded = copies.archive.superseded(&copies.selection).map_err(storage)?;
             let is_single = copies.selection.id.is_some() || copies.selection.number.is_some();
-            let mut plan = BringBack { superseded, repeats, is_single, ..BringBack::default() };
+            let missing = explain_missing(&copies.archive, &copies.selection)?;
+            let mut plan = BringBack { missing, superseded, repeats, is_single, ..BringBack::default() };
             let mut queues: HashMap<QueueName, QueueFacts> = HashMap::new();
             for numbers in copies.archive.replay_order(&copies.selection).map_err(storage)?.chunks(BATCH_SIZE) {
                 in_batch(plan.plan_batch(copies, numbers, &mut queues)).await?;
@@ -313,8 +316,7 @@ impl BringBack {
 
     pub fn summary(&self) -> String {
         match (&self.prediction, self.total()) {
-            (_, 0) if self.skipped.0.is_empty() => "No saved jobs were found. Check the queue and the ID. A job has no copy if it could not be saved, or if its copy was erased or has expired after 7 days.".to_owned(),
-            (_, 0) => "No job can be brought back.".to_owned(),
+            (_, 0) => self.missing.as_deref().unwrap_or("No job can be brought back.").to_owned(),
             (Some(prediction), 1) => format!("{prediction} {RESTORED}"),
             (_, jobs) => format!("{} will be added again. {RESTORED}", plural(jobs, "job")),
         }

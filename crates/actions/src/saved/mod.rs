@@ -3,6 +3,7 @@
 mod bring_back;
 mod erase;
 mod local;
+mod missing;
 mod original_adds;
 mod presence;
 mod progress;
@@ -12,6 +13,7 @@ pub mod text;
 pub use bring_back::BringBack;
 pub use erase::Erasure;
 pub use local::{LocalReplay, local_queue};
+pub use missing::explain_missing;
 pub use progress::Progress;
 
 use onceover_activity::saved::{Archive, SavedJob, Selection, ServerKey};

@@ -12,8 +12,6 @@ use std::sync::atomic::Ordering;
 
 const PAGE_ROWS_MAX: usize = 200;
 const UNSETTLED: &str = "status IN ('sent', 'present')";
-/// Decides whether results, hints and buttons offer to bring a job back.
-const CAN_BRING_BACK: &str = "(tie IS NULL AND replayed_as IS NULL)";
 /// The columns after the number, queue, change and status.
 const COLUMNS: &str = "replays, replayed_as, id, name, state, key, attempts, priority, added_at, runs_at,
   started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred, is_bullmq";
@@ -56,7 +54,6 @@ pub struct SavedJob {
     pub replays: i64,
     /// The job that the last replay created, if that was confirmed.
     pub replayed_as: Option<String>,
-    can_bring_back: bool,
 }
 
 impl SavedJob {
@@ -72,7 +69,6 @@ impl SavedJob {
             is_confirmed: self.is_confirmed,
             is_same_server: self.is_verified,
             brought_back_as: self.replayed_as.clone(),
-            can_bring_back: self.can_bring_back,
         };
         let mut job = self.copy.job.clone();
         job.links.saved = Some(Box::new(facts));
@@ -158,7 +154,6 @@ impl Selection {
             has_new_node: queue.has_new_node,
             replays: row.get(4)?,
             replayed_as: row.get(5)?,
-            can_bring_back: row.get(24)?,
         })
     }
 }
@@ -217,7 +212,7 @@ impl Archive {
             return Ok(Vec::new());
         }
         let query = format!(
-            "SELECT number, queue, change, {STATUS}, {COLUMNS}, {CAN_BRING_BACK} FROM {source} AND {} ORDER BY {order}",
+            "SELECT number, queue, change, {STATUS}, {COLUMNS} FROM {source} AND {} ORDER BY {order}",
             selection.condition()
         );
         self.store.read(|connection| {
@@ -256,14 +251,25 @@ impl Archive {
         self.store.read(|connection| Ok(connection.query_row(query, [], |row| row.get(0))?))
     }
 
-    /// Returns the latest change that has a selected job that can be brought back.
+    /// Returns the latest change that has a selected job to bring back. Results, hints and buttons offer only such a change.
+    /// Of a change's jobs with the same key, only one counts, because undoing the change skips the others.
     pub fn last_undoable_change(&self, selection: &Selection) -> Result<Option<String>, String> {
         let condition = selection.condition();
+        // `NOT IN` with several columns would scan the whole list for each miss.
+        let key = "change || ' ' || queue || ' ' || key";
         // That change is usually the newest.
         let query = format!(
-            "SELECT change FROM jobs NOT INDEXED WHERE {CAN_BRING_BACK} AND {condition} AND {STATUS} != 'present' ORDER BY number DESC"
+            "SELECT change FROM jobs NOT INDEXED WHERE tie IS NULL AND replayed_as IS NULL AND {condition} AND {STATUS} != 'present'
+             AND (key IS NULL OR {key} NOT IN (SELECT {key} FROM jobs WHERE replayed_as IS NOT NULL AND key IS NOT NULL))
+             ORDER BY number DESC"
         );
         self.store.read(|connection| Ok(connection.query_row(&query, [], |row| row.get(0)).optional()?))
+    }
+
+    /// Returns whether a change has a copy from any server.
+    pub fn has_change(&self, change: &str) -> Result<bool, String> {
+        let query = format!("SELECT 1 FROM jobs WHERE change = ? AND {STATUS} != 'present'");
+        self.store.read(|connection| Ok(connection.prepare(&query)?.exists([change])?))
     }
 
     /// Counts the copies of this change that have a [`JobCopy::tie`].

@@ -5,7 +5,7 @@ use crate::add_log::{AddEntry, LoggedAdd};
 use crate::common::explainer::Explainer;
 use crate::observe::core_view::CoreView;
 use onceover_backend::QueueSystem;
-use onceover_backend::record::{LoggedRequest, RecordedJob};
+use onceover_backend::record::LoggedRequest;
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::add_notes::SkipCause;
 use onceover_engine::model::fault::Fault;
@@ -57,8 +57,7 @@ pub fn page(core: &CoreView<'_>, query: &AddsQuery) -> Value {
         let entry = &if is_single { core.add_log.with_output(entry) } else { core.add_log.with_status(entry) };
         let mut row = row(entry, core.add_log.explainer);
         if has_records {
-            let replayed_by = core.add_log.replayed_by(entry);
-            row["record"] = json!(entry.recorded_job().map(|job| RecordedJob { replayed_by, ..job }));
+            row["record"] = json!(core.add_log.listed_job(entry));
             if let Some((record, explainer)) = entry.decided().zip(core.add_log.explainer)
                 && row["record"].is_object()
             {

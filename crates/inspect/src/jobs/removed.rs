@@ -221,6 +221,7 @@ fn row(core: &CoreView<'_>, entry: &AddEntry, facts: &JobFacts<'_>) -> JobRow {
         stalls: runs.filter(|run| run.outcome == RunOutcome::Stalled).count() as u32,
         removed: entry.removed_at().map(|at| Removal {
             at,
+            change: None,
             copy: None,
             is_brought_back: None,
             replayed_by: core.add_log.replayed_by(entry),

@@ -246,6 +246,9 @@ pub(crate) fn record_row(recorded: &RecordedJob) -> Value {
     if recorded.is_lost {
         row["isLost"] = true.into();
     }
+    if let Some(seq) = recorded.replayed_by {
+        row["replayedBy"] = seq.into();
+    }
     row["omittedRuns"] = recorded.omitted_runs.into();
     row
 }

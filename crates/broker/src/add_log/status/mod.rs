@@ -8,6 +8,7 @@ pub(super) use index::StatusIndex;
 
 use crate::add_log::{AddEntry, AddLog};
 use onceover_backend::Content;
+use onceover_backend::record::RecordedJob;
 use onceover_backend::status::{AddStatus, NewerWork, StatusList, StatusReport};
 use parking_lot::MutexGuard;
 
@@ -43,6 +44,12 @@ impl AddLog {
             return None;
         }
         self.current_statuses().verdict(entry.seq).summary().replay.filter(|replay| *replay != entry.seq)
+    }
+
+    /// Returns an entry's job, and sets [`RecordedJob::replayed_by`].
+    #[must_use]
+    pub fn listed_job(&self, entry: &AddEntry) -> Option<RecordedJob> {
+        Some(RecordedJob { replayed_by: self.replayed_by(entry), ..entry.recorded_job()? })
     }
 
     /// Copies an entry, and sets [`AddEntry::status`].

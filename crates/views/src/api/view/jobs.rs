@@ -50,6 +50,10 @@ pub struct JobsPage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub can_bring_back: Option<bool>,
+    /// Explains why the requested change has no copies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub missing_copies: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -151,6 +155,10 @@ pub struct Removal {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub replayed_by: Option<u64>,
+    /// The change that removed the job, if it has saved a copy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub change: Option<String>,
     /// Set for a saved copy, whose `seq` is 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
@@ -162,8 +170,6 @@ pub struct Removal {
 #[serde(rename_all = "camelCase")]
 pub struct SavedCopy {
     pub id: String,
-    /// The change that removed the job.
-    pub change: String,
     /// Whether the server has confirmed the removal.
     pub is_confirmed: bool,
 }
