@@ -146,7 +146,7 @@ function offerFor(result: ActionResult, target: Target): ToastOffer | null {
   if (left.length > 0) {
     // Beside the skipped jobs, the short label would seem to mean those.
     const offer = copies?.label === BRING_BACK ? { ...copies, label: 'Bring back removed jobs…' } : copies;
-    return { label: 'Show', run: () => showLeftAlone(result.message, left, offer) };
+    return { label: 'Show', run: () => showLeftAlone(result.message, left, offer), change: copies?.change };
   }
   if (copies) return copies;
   const { seq, jobId } = result;
@@ -158,6 +158,6 @@ function offerFor(result: ActionResult, target: Target): ToastOffer | null {
 function copiesOffer({ savedChange: change, canBringBack }: ActionResult, target: Target): ToastOffer | null {
   if (!change) return null;
   const show = () => goAt(target, 'jobs', { state: 'removed', change });
-  if (canBringBack === false) return { label: 'Show removed jobs', run: show };
-  return { label: BRING_BACK, run: () => (target === currentTarget() ? bringBack(change) : show()) };
+  if (canBringBack === false) return { label: 'Show removed jobs', run: show, change };
+  return { label: BRING_BACK, run: () => (target === currentTarget() ? bringBack(change) : show()), change };
 }

@@ -6,6 +6,8 @@ import type { Target } from './route.svelte';
 export interface ToastOffer {
   label: string;
   run: () => void;
+  /** The change that the offer concerns. Toasts about different changes are not merged. */
+  change?: string;
 }
 
 export interface Toast {
@@ -144,7 +146,7 @@ class Toasts {
       return;
     }
     const isSame = (t: Toast) => t.kind === toast.kind && t.text === toast.text && t.target === toast.target;
-    const same = this.list.find((t) => isSame(t) && !t.undo && !toast.undo);
+    const same = this.list.find((t) => isSame(t) && !t.undo && !toast.undo && t.offer?.change === toast.offer?.change);
     if (same) {
       same.count += 1;
       same.leftMs = same.stayMs;

@@ -21,6 +21,11 @@ it('successes fade, errors stay, equal ones merge', () => {
   expect(toasts.list.map((t) => t.text)).toEqual(['Refused.']);
 });
 
+it('equal results of different removals each keep their offer', () => {
+  for (const change of ['c1', 'c2']) toasts.suggest('Removed 1 job.', { label: 'Bring back…', run: vi.fn(), change });
+  expect(toasts.list.map((t) => t.offer?.change)).toEqual(['c1', 'c2']);
+});
+
 it('an undo is offered for ten seconds, longer while the pointer is on it', () => {
   const undo = vi.fn();
   toasts.undoable('Released.', undo);
