@@ -413,9 +413,10 @@ def test_mcp_follows_its_own_advice(t):
     job = t.server.add("q", {"to": "ada"})
     with Mcp("mcp", t.address, "--allow-changes", env=t.host.activity_env) as mcp:
         call = json.loads(mcp.call("remove_job", queue="q", id=job)[1].partition("replay_add ")[2])
-        contains(mcp.call("list_jobs", removed=True)[1], "waiting, removed")
+        contains(mcp.call("list_jobs", removed=True)[1], "waiting, removed", call["change"])
+        contains(mcp.call("replay_add", queue="q", id=job)[1], "pass the ID as removed")
         contains(mcp.call("show_job", queue="q", id=job)[1], "set `removed`")
-        contains(mcp.call("show_job", queue="q", id=job, removed=True)[1], "ada")
+        contains(mcp.call("show_job", queue="q", id=job, removed=True)[1], "ada", call["change"])
         assert [mcp.call("replay_add", **call)[0] for _ in range(2)] == [True, False]
 
 

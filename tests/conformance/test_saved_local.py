@@ -110,3 +110,12 @@ def test_the_list_offers_the_latest_removal_whatever_the_order_of_the_adds(broke
         receipt = run("remove", "--port", broker.port, "--queue", "q", job, "--yes").stderr
     change = receipt.partition("--change ")[2].split()[0]
     contains(run("jobs", "--port", broker.port, "--removed").stderr, f"--change {change}")
+
+
+def test_failing_a_job_announces_its_deferred_add(broker, wire):
+    assert "deferred add" not in (fail(broker, push(wire, "plain"))["note"] or "")
+    job = push(wire, "owner", **DEFERRING)
+    wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)
+    push(wire, "later", **DEFERRING)
+    contains(fail(broker, job)["note"], "deferred add is then applied")
+    assert wire.call("PULL", queue="q")["job"]["data"] == {"v": "later"}

@@ -117,7 +117,7 @@ pub enum Refusal {
     )]
     InFlow,
     #[error(
-        "The job belongs to a schedule or has the `repeat` option, so a replay could start a second series of runs. For a schedule, use Run \
+        "The job belongs to a schedule or has the `repeat` option, so a replay could start a second series of runs. If the schedule still exists, use Run \
          now on the Schedules screen. Otherwise, add a new job with the same payload."
     )]
     Scheduled,

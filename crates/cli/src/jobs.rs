@@ -424,6 +424,7 @@ pub fn as_text(out: &mut impl Write, detail: &JobDetail) -> io::Result<()> {
         ("started", format_time(job.started_at)),
         ("finished", format_time(job.finished_at)),
         ("removed", format_time(job.removed_at)),
+        ("change", job.links.saved.as_ref().map(|saved| saved.change.clone())),
         ("attempts", job.attempts.map(|attempts| attempts.to_string())),
         ("stalls", detail.stalls.filter(|stalls| *stalls > 0).map(|stalls| stalls_sentence(stalls, job.state))),
         ("worker", detail.worker.clone()),

@@ -5,10 +5,10 @@ use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::mcp::McpServer;
 use crate::mcp::guard::{Guard, with_warnings};
 use crate::mcp::response::{self, Response, error_message};
-use onceover_actions::adds;
 use onceover_actions::jobs::{self, CompletedJobs};
 use onceover_actions::keys::{self, DeferredAdd};
 use onceover_actions::saved::text::forecast;
+use onceover_actions::{ActionError, adds};
 use onceover_activity::{Change, Verb};
 use onceover_args::saved::SavedOptions;
 use onceover_backend::{Content, Job, JobChange, QueueName, Selection};
@@ -111,7 +111,7 @@ impl McpServer {
             if args.again {
                 return Err("again needs removed or change.".to_owned());
             }
-            let response = self.in_queue(&args.queue, |named| replay(named, &args)).await;
+            let response = self.in_queue(&args.queue, |named| replay(self, named, &args)).await;
             return response.map(|text| self.with_receipt(text)).map_err(|text| self.with_receipt(text));
         }
         if args.id.is_some() || args.add.is_some() || args.data.is_some() {
@@ -169,10 +169,17 @@ async fn replay_offer(named: &NamedQueue, queue: &QueueName, freed: &[&str], own
     format!("\nAdd #{} was the last to be discarded as a duplicate. To replay it:\n  replay_add {call}", add.id)
 }
 
-async fn replay(named: NamedQueue, args: &ReplayArgs) -> Response {
+async fn replay(server: &McpServer, named: NamedQueue, args: &ReplayArgs) -> Response {
     let data = args.data.as_deref();
     let (adds::Replay { plan, summary, warnings }, subject, version) = match (&args.id, args.add) {
         (Some(id), None) => {
+            if crate::removed::has_copy(&server.archive, &args.queue, id)
+                && let Err(ActionError::Refused(missing)) = jobs::find(&named.backend, &named.queue, id).await
+            {
+                return Err(format!(
+                    "{missing} The job was removed. To bring back its saved copy, pass the ID as removed."
+                ));
+            }
             let job = find(&named, id, &args.guard).await?;
             let replay = adds::plan_replay(&named.backend, &job, data).await.map_err(error_message)?;
             (replay, format!("This job would be replayed: {}", response::job(&job)), version("replayed", &job))

@@ -202,8 +202,9 @@ pub fn job(job: &Job) -> String {
     let large = job.data.bytes().filter(|bytes| *bytes > LARGE_BYTES as u64);
     let size = large.map(|bytes| format!(", payload: {}", format_bytes(bytes))).unwrap_or_default();
     let (queue, added) = (visible(&job.queue.to_string()), job.added_at.map(time).unwrap_or_default());
+    let change = job.links.saved.as_ref().map(|saved| format!(", change: {}", saved.change)).unwrap_or_default();
     format!(
-        "{} {} ({}) in {queue}, added {added}{size}{error}",
+        "{} {} ({}) in {queue}, added {added}{change}{size}{error}",
         visible(&job.id),
         visible(&job.name),
         crate::job_row::state_label(job)

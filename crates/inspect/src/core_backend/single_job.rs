@@ -1,7 +1,7 @@
 //! What the local broker adds to the planned changes of one job: more precise refusals, and marking a job as failed.
 
 use crate::core_backend::CoreRows;
-use crate::core_backend::jobs::{job_version, planned};
+use crate::core_backend::jobs::{describe, job_version, planned};
 use crate::core_backend::side_effects::{Cause, deleted_by_failure, save_and_execute};
 use crate::jobs::actions::job_gone;
 use crate::jobs::allowed::{key_taken_by, refusal};
@@ -43,9 +43,7 @@ pub async fn preview_failure(rows: &CoreRows, id: String) -> Result<JobsPreview,
         Ok(job) => JobsPreview {
             possible: 1,
             keys: u64::from(core.engine.holds_key(job)),
-            note: joined(
-                dependent_note(core, job).into_iter().chain(deleted_by_failure(core, job).iter().map(deletion_note)),
-            ),
+            note: failure_note(core, job),
             ..preview
         },
         Err(refusal) => JobsPreview { note: Some(refusal.message), ..preview },
@@ -56,6 +54,18 @@ pub async fn preview_failure(rows: &CoreRows, id: String) -> Result<JobsPreview,
 fn find_deleted(core: &CoreView<'_>, id: &JobId) -> Vec<backend::Job> {
     let deleted = failable(core, id).map(|job| deleted_by_failure(core, job)).unwrap_or_default();
     deleted.into_iter().map(|(job, _)| job).collect()
+}
+
+fn failure_note(core: &CoreView<'_>, job: &Job) -> Option<String> {
+    let deleted = deleted_by_failure(core, job);
+    let row = describe(core, job);
+    let loses_deferred_add = deleted.iter().any(|(lost, _)| lost.state == backend::JobState::Gone && lost.id == row.id);
+    let mut sentences = Vec::from_iter(dependent_note(core, job));
+    if row.links.has_deferred_add && !loses_deferred_add {
+        sentences.push("The job's deferred add is then applied, so its payload can still run.".to_owned());
+    }
+    sentences.extend(deleted.iter().map(deletion_note));
+    joined(sentences)
 }
 
 fn deletion_note((job, cause): &(backend::Job, Cause)) -> String {
