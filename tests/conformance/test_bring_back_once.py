@@ -124,6 +124,8 @@ def test_a_deferred_add_comes_back_instead_of_its_owner(broker, library):
         jobs = {"by": "matching", "queue": queue, "state": None, "filter": ""}
         plan = broker.rpc({"type": "jobsPreview", "action": "obliterate", "jobs": jobs})["plan"]
         change = broker.rpc({"type": "obliterateQueue", "queue": queue, "plan": plan})["savedChange"]
+    singles = [broker.rpc({"type": "bringBackPreview", "id": f"saved:{number}"}) for number in (1, 2)]
+    assert ["older payload" in single["warning"] for single in singles] == [True, False]
     preview = broker.rpc({"type": "bringBackPreview", "id": change})
     contains(preview["warning"], "A later deferred add", "older payload")
     assert broker.rpc({"type": "bringBack", "id": change, "plan": preview["plan"]})["ok"]

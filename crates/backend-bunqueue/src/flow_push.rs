@@ -39,6 +39,9 @@ impl FlowPush {
             let mut job = MapWriter::begin(list);
             job.str("id", &ids[&old_id(add)]);
             job.str("queue", &add.request.queue.name);
+            if let Some(original) = add.request.replay_of() {
+                job.int("replayOf", original.cast_signed());
+            }
             job.raw("input", &input(Push::from(&add.request), &ids).encode());
         }
         drop(command);

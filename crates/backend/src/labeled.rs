@@ -325,6 +325,10 @@ impl Writer for Labeled {
         self.inner.add(&request.unlabeled()).await
     }
 
+    async fn add_flow(&self, adds: &[OriginalAdd], is_dry_run: bool) -> Result<Vec<AddResult>> {
+        self.inner.add_flow(&unlabeled(adds), is_dry_run).await
+    }
+
     async fn set_paused(&self, queue: &QueueName, is_paused: bool) -> Result<()> {
         self.inner.set_paused(&queue.unlabeled(), is_paused).await
     }

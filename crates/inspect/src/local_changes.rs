@@ -58,10 +58,8 @@ impl Inspector {
                 let origin = add.origin;
                 self.add_to_database(database, Request::QueueAction(action), plan, origin).await
             }
-            QueueAction::ReplayFlow { seq } => {
-                self.add_to_database(database, Request::QueueAction(action), plan, Some(seq)).await
-            }
-            QueueAction::RunSchedule(_) => {
+            // Each add of a flow names its own original.
+            QueueAction::ReplayFlow { .. } | QueueAction::RunSchedule(_) => {
                 self.add_to_database(database, Request::QueueAction(action), plan, None).await
             }
             _ => self.change_database(database, Request::QueueAction(action), plan).await,

@@ -179,7 +179,9 @@ impl State {
         if adds.iter().any(|add| add.has_children) {
             let size = u32::try_from(adds.len()).unwrap_or(u32::MAX);
             for (position, add) in (1..).zip(adds) {
-                Arc::make_mut(add).batch = Some((position, size));
+                let add = Arc::make_mut(add);
+                add.batch = Some((position, size));
+                add.replays_flow_job = add.replay_of.is_some();
             }
         }
     }

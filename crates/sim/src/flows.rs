@@ -117,7 +117,7 @@ pub fn flow(random: &mut Random, queue: impl Fn(&mut Random) -> Arc<str>, with_p
         spec.remove_on_complete = with_policies && random.chance(30);
         spec.remove_on_fail = with_policies && random.chance(20);
         spec.rare = Some(Box::new(rare));
-        jobs.push(FlowJob { id: id(at), add: Add::new(spec) });
+        jobs.push(FlowJob { id: id(at), add: Add::new(spec), replay_of: None });
     }
     Command::Flow(FlowCommand::Push(jobs))
 }

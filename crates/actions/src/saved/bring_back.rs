@@ -6,10 +6,10 @@ use super::repetition::Repetition;
 use super::{Copies, Progress, explain_missing, storage, text};
 use crate::ActionError;
 use crate::adds::{self, AddReport, Warnings};
-use onceover_activity::saved::SavedJob;
+use onceover_activity::saved::{SavedJob, Selection};
 use onceover_backend::batch_checks::in_batch;
 use onceover_backend::budget::BATCH_SIZE;
-use onceover_backend::saved::{CopyStore, deferred_id};
+use onceover_backend::saved::{CopyStore, Tie, deferred_id};
 use onceover_backend::{
     AddEdits, AddJob, AddRequest, Backend, BoxFuture, Decision, Error, ErrorKind, Guarded, Job, JobState, QueueName,
     Result, System,
@@ -38,6 +38,7 @@ const SAME_KEY: &str =
     "The copy is kept. Bring it back on its own once the key is free: on the Removed tab, or with `--removed ID`.";
 const OLDER_PAYLOAD: &str =
     "The copy is kept. Bringing it back on its own would make its older payload the last to run.";
+const IS_OLDER: &str = "This job has the older payload, and can run after the newer one or in its place.";
 
 /// The plan to bring back the selected copies.
 #[derive(Default)]
@@ -57,7 +58,7 @@ pub struct BringBack {
     prediction: Option<String>,
     /// Why no copy is selected.
     missing: Option<String>,
-    /// The copies that share their key with a later job, and for each whether that is its deferred add.
+    /// The copies that share their key with a later job of their change, and for each whether that is its deferred add.
     superseded: HashMap<i64, bool>,
     skipped: Remarks,
     warnings: Remarks,
@@ -134,8 +135,12 @@ impl BringBack {
     /// that the server has.
     pub fn plan(copies: &Copies, repeats: bool) -> BoxFuture<'_, Result<BringBack>> {
         Box::pin(async move {
-            let superseded = copies.archive.superseded(&copies.selection).map_err(storage)?;
             let is_single = copies.selection.id.is_some() || copies.selection.number.is_some();
+            let mut change = copies.selection.clone();
+            if is_single && let Some(saved) = copies.newest()?.filter(|saved| saved.copy.job.key.is_some()) {
+                change = Selection { queues: change.queues, change: Some(saved.change), ..Selection::default() };
+            }
+            let superseded = copies.archive.superseded(&change).map_err(storage)?;
             let missing = explain_missing(&copies.archive, &copies.selection)?;
             let mut plan = BringBack { missing, superseded, repeats, is_single, ..BringBack::default() };
             let mut queues: HashMap<QueueName, QueueFacts> = HashMap::new();
@@ -187,7 +192,16 @@ impl BringBack {
     ) -> Result<()> {
         let job = &saved.copy.job;
         if let Some(tie) = saved.copy.tie {
-            self.skipped.add(tie.into(), saved, text::tie_refusal(tie));
+            let mut reason = text::tie_refusal(tie);
+            // Only the first job's reason is shown.
+            if tie == Tie::Flow
+                && !self.skipped.0.contains_key(<&str>::from(tie))
+                && let Some(add) = facts.originals.find(job)
+                && backend.plan_flow_replay(add.seq).await.is_ok()
+            {
+                reason += &format!(" To send its whole flow again, use Replay flow on add #{} in the UI.", add.seq);
+            }
+            self.skipped.add(tie.into(), saved, reason);
             return Ok(());
         }
         let original = facts.originals.find(job);
@@ -276,10 +290,13 @@ impl BringBack {
         facts: &mut QueueFacts,
     ) -> Result<bool> {
         // The last add wins if it has `replace`, or was deferred so that the last payload would run.
-        if let Some(&is_deferred) = self.superseded.get(&saved.number)
-            && (is_deferred || plan.prediction.add.dedup.replace)
-        {
-            let later = if is_deferred { "deferred add" } else { "job" };
+        let is_deferred = self.superseded.get(&saved.number).copied();
+        let later = match is_deferred {
+            Some(true) => Some("deferred add"),
+            Some(false) if plan.prediction.add.dedup.replace => Some("job"),
+            _ => None,
+        };
+        if let Some(later) = later.filter(|_| !self.is_single) {
             self.skipped.add(later, saved, format!("A later {later} of this change has the same key. {OLDER_PAYLOAD}"));
             return Ok(false);
         }
@@ -292,6 +309,13 @@ impl BringBack {
         {
             self.skipped.add("same key", saved, format!("An earlier job of this change has the same key. {SAME_KEY}"));
             return Ok(false);
+        }
+        if let Some(later) = later {
+            self.warnings.add(
+                later,
+                saved,
+                format!("The same change removed a later {later} with this key. {IS_OLDER}"),
+            );
         }
         facts.accepts_adds = true;
         self.prediction.get_or_insert_with(|| predicted_sentences(&plan.prediction));

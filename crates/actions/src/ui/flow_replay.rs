@@ -9,7 +9,11 @@ use onceover_views::api::view::{
     Action, ActionResult, ActionStatus, ApiError, ApiErrorCode, ChangePreview, RefusalCode,
 };
 use onceover_views::query::plan_store::Subject;
+use onceover_views::text::plan::joined;
+use onceover_views::text::status::redundant_flow_note;
 use onceover_views::text::words::{code, plural};
+
+const RUNS_AGAIN: &str = "Every job runs again, including any that has already completed or has yet to run.";
 
 /// Returns `None` unless a broker has logged the add as part of a flow.
 pub fn status(add: &AddTrace) -> Option<ActionStatus> {
@@ -24,14 +28,16 @@ async fn plan(source: &dyn DetailSource, seq: u64) -> Result<Plan<ReplayFlow>, A
 
 pub async fn preview(source: &dyn DetailSource, seq: u64) -> Result<ChangePreview, ApiError> {
     let plan = plan(source, seq).await?;
-    let root = code(&plan.adds[plan.root()].request.job.name);
+    let request = &plan.adds[plan.root()].request;
+    let root = code(&request.job.name);
+    let redundant = request.status.as_deref().and_then(redundant_flow_note);
     let size = plan.adds.len();
     let jobs = plural(size as u64, "job");
     Ok(ChangePreview {
         text: format!(
             "The flow {root} is added again, with the original payloads and options of its {jobs}. The earlier jobs are not changed."
         ),
-        warning: Some("Every job runs again, including any that has already completed or has yet to run.".to_owned()),
+        warning: joined(redundant.into_iter().chain([RUNS_AGAIN.to_owned()])),
         plan: Some(source.plans().flow_replays.insert(Subject::Replay(Some(seq)), size, plan)),
         ..ChangePreview::default()
     })

@@ -60,10 +60,11 @@ impl LoggedAdds {
         let Some(mut cursor) = self.cursor else {
             return Ok((Vec::new(), fetch(conn, None, "AFTER", 0, 0).await?.newest));
         };
+        let direction = if conn.address.is_local { "FOLLOW" } else { "AFTER" };
         let mut found = Vec::new();
         for _ in 0..LIVE_PAGES_MAX {
             let Response { dropped, newest, adds } =
-                fetch(conn, self.keyspace.as_ref(), "AFTER", cursor, PAGE_ADDS_MAX).await?;
+                fetch(conn, self.keyspace.as_ref(), direction, cursor, PAGE_ADDS_MAX).await?;
             self.has_gap |= dropped > cursor;
             cursor = adds.last().and_then(position).unwrap_or(newest);
             found.extend(adds);

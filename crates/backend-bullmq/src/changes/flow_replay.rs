@@ -7,7 +7,7 @@ use crate::transport::servers::Servers;
 use crate::transport::value::{list, text};
 use onceover_backend::scripted::loose_flag;
 use onceover_backend::{AddResult, Decision, Error, ErrorKind, NOT_SENT_TOGETHER, OriginalAdd, random_uuid};
-use redis::Pipeline;
+use redis::{Pipeline, Value};
 use serde_json::{Value as Json, json};
 use std::collections::{HashMap, HashSet};
 
@@ -40,7 +40,13 @@ pub async fn send(servers: &Servers, adds: &[OriginalAdd], is_dry_run: bool) -> 
         let job = StoredJob { options: &options.to_string(), ..job };
         let has_children = if parents.contains(&old_hash) { "1" } else { "0" };
         let links = [&id, &parent_hash(&options).unwrap_or_default(), &parent_field.to_string(), has_children];
+        if let Some(original) = request.replay_of() {
+            commands.cmd("ONCEOVER").arg("REPLAY").arg(original);
+        }
         add::append_linked(&mut commands, &conn, &keyspace, &job, links).await?;
+        if request.replay_of().is_some() {
+            commands.cmd("ONCEOVER").arg("REPLAY").arg(0);
+        }
         new_ids.insert(old_hash, id);
     }
     if is_dry_run {
@@ -49,7 +55,8 @@ pub async fn send(servers: &Servers, adds: &[OriginalAdd], is_dry_run: bool) -> 
     commands.cmd("EXEC");
     let responses = script::check(&conn, conn.write(&commands).await?.pop().unwrap_or_default())?;
     let mut results = Vec::new();
-    for response in list(&responses) {
+    // `ONCEOVER REPLAY` returns an integer.
+    for response in list(&responses).iter().filter(|response| !matches!(response, Value::Int(_))) {
         let response = script::check(&conn, response.clone())?;
         let [decision, job] = [0, 1].map(|index| list(&response).get(index).and_then(text).unwrap_or_default());
         results.push(AddResult::new(Decision::parse(&decision), job));

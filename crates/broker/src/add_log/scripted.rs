@@ -143,6 +143,9 @@ pub struct CommonFields {
     /// The entry that this add replays.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replay_of: Option<u64>,
+    /// Whether `replay_of` is this job's own original in a flow. Before 0.6.0, all adds of a replayed flow named the selected one.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub replays_flow_job: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub call_site: Option<Arc<CallSite>>,
 }

@@ -63,7 +63,7 @@ fn a_flow_produces_notices_from_creation_to_completion() {
     let node = |name: &str, queue: &str, rare: RareOptions| {
         let mut spec = new_job(queue);
         spec.rare = Some(Box::new(rare));
-        FlowJob { id: id(name), add: Add::new(spec) }
+        FlowJob { id: id(name), add: Add::new(spec), replay_of: None }
     };
     let child = RareOptions { parent_id: Some(id("p")), ..RareOptions::default() };
     let parent = RareOptions { depends_on: vec![id("c")], children_ids: vec![id("c")], ..RareOptions::default() };

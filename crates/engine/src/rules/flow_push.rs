@@ -88,13 +88,13 @@ impl Engine {
         effects: &mut Effects,
     ) -> Result<Vec<JobRecord>, Rejection> {
         let of = u32::try_from(jobs.len()).unwrap_or(u32::MAX);
-        let source = |at: usize| Source { origin, bulk: Some((at as u32 + 1, of)), replay_of: None };
+        let source = |at: usize| Source { origin, bulk: Some((at as u32 + 1, of)), replay_of: jobs[at].replay_of };
         self.check_flow(jobs).map_err(|(at, reason)| {
             self.log_rejected(now, source(at), &jobs[at].add, &reason, effects);
             reason
         })?;
         let mut records = Vec::with_capacity(jobs.len());
-        for (at, FlowJob { id, add }) in jobs.iter().enumerate() {
+        for (at, FlowJob { id, add, .. }) in jobs.iter().enumerate() {
             effects.durable |= add.spec.durable;
             let mut decision = blank(DecisionCode::Created);
             let queue = self.queues.ensure(&add.spec.queue);

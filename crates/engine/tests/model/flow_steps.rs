@@ -171,7 +171,8 @@ impl Harness {
                 }
                 let planned = |spec: &Rc<Spec>| {
                     let id = self.job_id(spec.id.expect("a job of a flow has an id"));
-                    FlowJob { id, add: onceover_engine::model::job_spec::Add { custom_id: None, ..self.add(spec) } }
+                    let add = onceover_engine::model::job_spec::Add { custom_id: None, ..self.add(spec) };
+                    FlowJob { id, add, replay_of: None }
                 };
                 (FlowCommand::Push(specs.iter().map(planned).collect()), self.model.flow(&specs))
             }

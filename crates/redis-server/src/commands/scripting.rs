@@ -72,17 +72,17 @@ pub(super) fn onceover(state: &mut State, args: Args) -> Outcome {
         }
         _ => return Err(Error::arity("onceover|adds")),
     };
+    // The local server follows new adds only to count them, so it needs no statuses.
+    let is_following = is(direction, "follow") && state.client().is_internal();
     let is_ascending = match direction {
-        word if is(word, "after") => true,
+        word if is(word, "after") || is_following => true,
         word if is(word, "before") => false,
         _ => return Err(Error::SYNTAX),
     };
     let count = usize::try_from(number::integer(count)?).map_err(|_| Error::NOT_INTEGER)?;
     let (queue, start) =
         (queue.map(|queue| local_id(database, queue)), number::integer(start)?.try_into().unwrap_or(0));
-    // The local server follows new adds only to count them.
-    let has_statuses = !(state.client().is_internal() && is_ascending && count > 1);
-    let request = PageRequest { database, queue, is_ascending, start, count, job, has_statuses };
+    let request = PageRequest { database, queue, is_ascending, start, count, job, has_statuses: !is_following };
     state
         .observer
         .as_ref()

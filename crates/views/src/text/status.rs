@@ -71,3 +71,13 @@ pub fn redundant_replay_note(report: &StatusReport) -> Option<String> {
         _ => None,
     }
 }
+
+/// Works like [`redundant_replay_note`], for a flow. `root` is the status of its root's add.
+pub fn redundant_flow_note(root: &StatusReport) -> Option<String> {
+    let job = job_name(root.job.as_deref(), "another job");
+    match root.status {
+        AddStatus::Completed => Some(format!("The flow's root has already completed as {job}.")),
+        AddStatus::Pending => Some(format!("The flow's root is already pending as {job}.")),
+        _ => None,
+    }
+}

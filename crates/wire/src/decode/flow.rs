@@ -10,6 +10,7 @@ use crate::limits::{FLOW_JOBS_MAX, FLOW_RECORD_BYTES_MAX, ID_CHARS_MAX, NAME_CHA
 use crate::markers::CHILDREN_IDS;
 use crate::msgpack::{Raw, Value};
 use crate::request::{DecodeError, Request};
+use crate::schema::numbers as n;
 use onceover_engine::api::command::{Command, FlowCommand, FlowJob};
 use onceover_engine::model::ids::JobId;
 use onceover_engine::model::limits::RESPONSE_BYTES_MAX;
@@ -63,9 +64,10 @@ fn job(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<FlowJob> {
         return invalid(format!("flow job input is invalid: {id}"));
     };
     let input = Fields::new(input, "")?;
+    let replay_of = fields.integer(&n::REPLAY_OF)?.map(i64::unsigned_abs);
     let planned = check_input(&input, id).and_then(|()| add(&input, queue, "customId", &unknown::BATCH_JOB, ctx));
     match planned {
-        Ok(add) => Ok(FlowJob { id: JobId::parse(id), add }),
+        Ok(add) => Ok(FlowJob { id: JobId::parse(id), add, replay_of }),
         Err(error) => Err(with_add(error, fields, &input, "customId")),
     }
 }
@@ -141,7 +143,7 @@ fn is_id(value: Value<'_>) -> bool {
 /// Checks that each payload's markers match the job's links, because clients read the links from the payload.
 fn check_markers(jobs: &[FlowJob]) -> Result<()> {
     let queues: HashMap<&JobId, &Arc<str>> = jobs.iter().map(|job| (&job.id, &job.add.spec.queue)).collect();
-    for FlowJob { id, add } in jobs {
+    for FlowJob { id, add, .. } in jobs {
         let Some(rare) = add.spec.rare.as_deref() else { continue };
         // The engine rejects a parent that is not in the flow.
         if let Some((parent, queue)) = rare.parent_id.as_ref().and_then(|parent| queues.get_key_value(parent))

@@ -79,7 +79,8 @@ pub fn push_flow() -> Vec<Field> {
     let rejected = identity().into_iter().filter(|field| field.name != "jobId");
     let input = job().into_iter().map(|field| if field.name == "data" { field.required() } else { field });
     let input = input.chain([text("customId")]).chain(rejected.map(|other| field(other.name, Kind::Rejected)));
-    let entry = vec![text("id").required(), queue(), field("input", Kind::Object(input.collect())).required()];
+    let input = field("input", Kind::Object(input.collect())).required();
+    let entry = vec![text("id").required(), queue(), number(n::REPLAY_OF), input];
     vec![field("jobs", Kind::Object(entry).list()).required()]
 }
 

@@ -141,5 +141,5 @@ pub const MAX_AGE: Number = Number::natural("maxAge").raised().lowered();
 pub const MAX_AUTO_RETRIES: Number = Number::between("maxAutoRetries", 0, u32::MAX as i64).raised().lowered();
 pub const MAX_ENTRIES: Number = Number::between("maxEntries", 1, u32::MAX as i64).raised().lowered();
 
-/// The entry of the add log that a `PUSH` replays.
+/// The entry of the add log that a `PUSH`, or a job of a `PUSHF`, replays.
 pub const REPLAY_OF: Number = Number::positive_integer("replayOf");

@@ -88,8 +88,7 @@ impl AddEntry {
     pub(super) fn original(&self) -> Option<u64> {
         let original = match &self.add {
             LoggedAdd::Decided(record) => record.replay_of,
-            // All adds of a replayed flow name the one by which it was selected.
-            LoggedAdd::Scripted(add) => add.replay_of.filter(|_| add.batch.is_none()),
+            LoggedAdd::Scripted(add) => add.replay_of.filter(|_| add.batch.is_none() || add.replays_flow_job),
             LoggedAdd::Invalid(_) => None,
         };
         original.filter(|original| *original < self.seq)

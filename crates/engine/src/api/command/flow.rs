@@ -10,6 +10,8 @@ pub struct FlowJob {
     pub id: JobId,
     /// Has no deduplication key and no repeat options.
     pub add: Add,
+    /// The entry of the add log that this job's add replays.
+    pub replay_of: Option<u64>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
