@@ -11,10 +11,10 @@ use crate::{
 use onceover_backend::runs::RunHistory;
 use onceover_backend::saved::{CopyRead, JobCopy};
 use onceover_backend::{
-    Add, AddEdits, AddRequest, AddResult, AddsMode, Backend, Capabilities, Capability, CleanBatch, Cleaned, Cleanup,
-    Error, ErrorKind, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail, JobField, JobIdScope, JobLinks,
-    JobsQuery, Key, LOCAL_ONLY, LogSelection, OriginalAdd, Outcome, Pages, PreparedAdd, Queue, QueueName, QueuePolicy,
-    QueueUpdate, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
+    Add, AddEdits, AddRequest, AddResult, AddsMode, Backend, Blocker, Capabilities, Capability, CleanBatch, Cleaned,
+    Cleanup, Error, ErrorKind, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail, JobField, JobIdScope,
+    JobLinks, JobsQuery, Key, LOCAL_ONLY, LogSelection, OriginalAdd, Outcome, Pages, PreparedAdd, Queue, QueueName,
+    QueuePolicy, QueueUpdate, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
 };
 use std::sync::Arc;
 
@@ -169,6 +169,10 @@ impl Backend for BrokerBackend {
 
     async fn job_id(&self, _queue: &str, id: &str) -> Result<Option<Key>, Error> {
         self.client.job_id(id, DEPENDENCIES_MAX).await
+    }
+
+    async fn blocker(&self, _queue: &str, parent: &str) -> Result<Option<Blocker>, Error> {
+        self.client.blocker(parent, DEPENDENCIES_MAX).await
     }
 
     fn adds(&self, queue: Option<&str>, mode: AddsMode) -> Box<dyn Pages<Add>> {

@@ -45,6 +45,14 @@ impl Client {
         Ok(Some(key))
     }
 
+    /// Implements [`Backend::blocker`](onceover_backend::Backend::blocker). [`Client::job_id`] leaves out a parent with a generated ID.
+    pub async fn blocker(&self, parent: &str, dependencies_max: usize) -> Result<Option<Blocker>, Error> {
+        let Some(row) = self.record(parent).await?.as_ref().and_then(Row::new) else { return Ok(None) };
+        let mut key = Key::job_id(row.job.queue.clone(), Owner::from(&row.job), self.now().await?);
+        self.find_blocker(&mut key, dependencies_max).await?;
+        Ok(key.owner.and_then(|owner| owner.blocked_by).map(|blocker| *blocker))
+    }
+
     /// Sets [`Owner::blocked_by`] if that can make the key stuck, checking up to `dependencies_max` jobs.
     pub async fn find_blocker(&self, key: &mut Key, dependencies_max: usize) -> Result<(), Error> {
         let is_relevant = |owner: &&mut Owner| owner.state == JobState::WaitingChildren;

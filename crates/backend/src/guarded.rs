@@ -7,9 +7,9 @@ use crate::record::JobEnd;
 use crate::runs::RunHistory;
 use crate::tally::ChangeCounter;
 use crate::{
-    Add, AddTarget, AddsMode, Backend, Capabilities, Capability, Cleanup, Content, Error, ErrorKind, IdentityCheck,
-    Job, JobAction, JobDetail, JobField, JobIdScope, JobLinks, JobsQuery, Key, MinuteCount, Omission, Page, Pages,
-    Queue, QueueName, QueuePolicy, QueueUpdate, Result, Schedule, System, TwinSearch, Writer, async_trait,
+    Add, AddTarget, AddsMode, Backend, Blocker, Capabilities, Capability, Cleanup, Content, Error, ErrorKind,
+    IdentityCheck, Job, JobAction, JobDetail, JobField, JobIdScope, JobLinks, JobsQuery, Key, MinuteCount, Omission,
+    Page, Pages, Queue, QueueName, QueuePolicy, QueueUpdate, Result, Schedule, System, TwinSearch, Writer, async_trait,
 };
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -234,6 +234,10 @@ impl Backend for Guarded {
     async fn job_id(&self, queue: &str, id: &str) -> Result<Option<Key>> {
         self.capabilities().require(Capability::Keys)?;
         self.read(self.backend.job_id(queue, id)).await
+    }
+
+    async fn blocker(&self, queue: &str, parent: &str) -> Result<Option<Blocker>> {
+        self.read(self.backend.blocker(queue, parent)).await
     }
 
     async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>> {

@@ -229,6 +229,12 @@ pub trait Backend: Send + Sync {
         Err(self.capabilities().unsupported(Capability::Keys))
     }
 
+    /// Finds the descendant that keeps a waiting parent from ever running.
+    async fn blocker(&self, queue: &str, parent: &str) -> Result<Option<Blocker>> {
+        let owner = self.job_id(queue, parent).await?.and_then(|row| row.owner);
+        Ok(owner.and_then(|owner| owner.blocked_by).map(|blocker| *blocker))
+    }
+
     /// Reads rows again like [`Backend::key`] or [`Backend::job_id`], in the same order. A backend may use the previous values to
     /// save requests.
     async fn refresh_keys(&self, keys: &[Key]) -> Result<Vec<Option<Key>>> {

@@ -12,7 +12,7 @@ const READ_MAX: usize = 3;
 /// The parents of a queue that has just completed a job are not read.
 const BUSY_WITHIN_MS: i64 = 1_000;
 
-/// The first few parents that were added or started after the queue's last completed job.
+/// The first few parents that were added or started after the queue's last completed job, or else one that can never run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WaitingParents {
     oldest: String,
@@ -44,14 +44,26 @@ pub async fn read(
     {
         jobs.extend(page.rows.into_iter().map(|job| (job.added_at.max(job.started_at), job.id)));
     }
-    // A worker takes its next job in the millisecond in which it completes one.
-    jobs.retain(|(added_at, _)| added_at.is_some() && *added_at >= completed_at);
+    jobs.retain(|(added_at, _)| added_at.is_some());
     jobs.sort();
-    let Some((_, oldest)) = jobs.first().cloned() else { return Ok(None) };
+    // A worker takes its next job in the millisecond in which it completes one.
+    let (earlier, jobs) = jobs.split_at(jobs.partition_point(|(added_at, _)| *added_at < completed_at));
+    let Some((_, oldest)) = jobs.first().cloned() else {
+        // The last completed job may have been a sibling of the failed child.
+        for (_, id) in earlier.iter().rev().take(READ_MAX) {
+            if let Some(blocker) = backend.blocker(&name, id).await? {
+                return Ok(Some(WaitingParents {
+                    oldest: id.clone(),
+                    added: Span::of(completed_at),
+                    blockers: vec![blocker],
+                }));
+            }
+        }
+        return Ok(None);
+    };
     let mut blockers = Vec::new();
     for (_, id) in jobs.iter().take(READ_MAX) {
-        let owner = backend.job_id(&name, id).await?.and_then(|row| row.owner);
-        blockers.extend(owner.and_then(|owner| owner.blocked_by).map(|blocker| *blocker));
+        blockers.extend(backend.blocker(&name, id).await?);
     }
     Ok(Some(WaitingParents { oldest, added: Span::of(jobs.iter().filter_map(|(added_at, _)| *added_at)), blockers }))
 }
