@@ -74,6 +74,9 @@ def test_failing_a_job_saves_the_jobs_with_remove_on_fail(broker, wire):
 def test_dead_letters_above_the_limit_are_saved(broker, wire):
     for value in range(4):
         assert not fail(broker, push(wire, value)).get("copies")
+    texts = [broker.rpc({"type": "deadLetterLimitPreview", "queue": "q", "limit": limit})["text"] for limit in (4, 2)]
+    assert texts[0] == ""
+    contains(texts[1], "2 dead letters above the new limit", "A copy of 2 jobs will be kept")
     config = broker.rpc({"type": "queues"})["rows"][0]["config"] | {"deadMax": 2}
     contains(broker.rpc({"type": "configureQueue", "queue": "q", "config": config})["message"], "Removed 2 dead letters")
     contains(fail(broker, push(wire, 4))["note"], "dead letter limit")

@@ -238,7 +238,7 @@ def test_bunqueues_own_features_are_refused(local):
     before, config = local.meaning(""), local.rows("queues")[0]["config"]
     rule = {"rule": {"extend": False, "replace": False}, "mark": False}
     by_queue = {"useRule": rule, "rulePreview": rule, "whatIf": {}, "whatIfScenario": {}, "groups": {}, "changeLimits": {"concurrency": 1},
-                "pauseGroup": {"group": "g", "paused": True}, "configureQueue": {"config": config},
+                "pauseGroup": {"group": "g", "paused": True}, "configureQueue": {"config": config}, "deadLetterLimitPreview": {"limit": 1},
                 "addWebhook": {"url": local.broker.url, "events": ["job.failed"]}}
     requests = [(kind, {**fields, "queue": queue}) for kind, fields in by_queue.items() for queue in (MAIL, "mail")]
     requests += [("failJob", {"id": f"{MAIL}/3"}),

@@ -94,6 +94,9 @@ impl Inspector {
             BrokerQuery::WhatIf(query) => Reply::WhatIf(Box::new(whatif::view(broker, query).await?)),
             BrokerQuery::WhatIfScenario(query) => Reply::Scenario(Box::new(whatif::scenario(broker, query).await?)),
             BrokerQuery::RulePreview(rule) => Reply::RulePreview(rules::preview(broker, rule).await?),
+            BrokerQuery::DeadLetterLimitPreview { queue, limit } => {
+                Reply::ChangePreview(queue_actions::preview_limit(self.rows()?, queue, limit).await?)
+            }
             BrokerQuery::Groups(queue) => Reply::Groups(queue_limits::view(broker, queue).await?),
             BrokerQuery::Clients => {
                 let (read_only, redis) = (self.settings.read_only(), self.local_server()?.redis_clients().await);

@@ -99,6 +99,7 @@ impl Inspector {
         let (queue, feature) = match query {
             BrokerQuery::WhatIf(query) | BrokerQuery::WhatIfScenario(query) => (query.queue.as_ref(), "rules"),
             BrokerQuery::RulePreview(rule) => (Some(&rule.queue), "rules"),
+            BrokerQuery::DeadLetterLimitPreview { queue, .. } => (Some(queue), "queue settings"),
             BrokerQuery::Groups(at) => (Some(&at.queue), "groups"),
             _ => return Ok(()),
         };

@@ -7,4 +7,4 @@ import type { WhatIfQuery } from "./WhatIfQuery";
 /**
  * A read that only the local broker answers.
  */
-export type BrokerQuery = { "type": "addData", seq: number, plain: boolean, } | { "type": "run" } | { "type": "exportAdds" } & ExportRequest | { "type": "jobRecord", id: string, } | { "type": "attention" } | { "type": "whatIf" } & WhatIfQuery | { "type": "whatIfScenario" } & WhatIfQuery | { "type": "rulePreview" } & SetRule | { "type": "groups" } & QueueRef | { "type": "clients" } | { "type": "webhooks" } | { "type": "settings" };
+export type BrokerQuery = { "type": "addData", seq: number, plain: boolean, } | { "type": "run" } | { "type": "exportAdds" } & ExportRequest | { "type": "jobRecord", id: string, } | { "type": "attention" } | { "type": "whatIf" } & WhatIfQuery | { "type": "whatIfScenario" } & WhatIfQuery | { "type": "rulePreview" } & SetRule | { "type": "deadLetterLimitPreview", queue: string, limit: number, } | { "type": "groups" } & QueueRef | { "type": "clients" } | { "type": "webhooks" } | { "type": "settings" };

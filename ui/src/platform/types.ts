@@ -98,6 +98,7 @@ interface Reads {
   whatIf: WhatIfView;
   whatIfScenario: Scenario;
   rulePreview: RulePreview;
+  deadLetterLimitPreview: ChangePreview;
   webhooks: WebhooksView;
   groups: GroupsView;
   settings: SettingsView;

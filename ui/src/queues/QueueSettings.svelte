@@ -1,9 +1,12 @@
 <!-- @component Sets what becomes of a queue's stalled jobs and dead letters. All settings are saved together. -->
 <script lang="ts">
+  import type { ChangePreview } from '../bindings/ChangePreview';
   import type { QueueConfig } from '../bindings/QueueConfig';
   import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import type { Perform } from '../lib/actions';
+  import { Detail } from '../lib/detail.svelte';
   import { expectedDuration, formatDuration, parsedDuration, parseDuration, readDuration } from '../lib/durations';
+  import { ask } from '../lib/live.svelte';
   import { parseInteger } from '../lib/numbers';
 
   interface Props {
@@ -49,6 +52,15 @@
     Object.fromEntries(ROWS.map(([id, , kind]) => [id, kind === 'count' ? String(draft[id]) : shown(draft[id])])),
   );
   const wrong = $derived(ROWS.find(([id, , kind]) => read(texts[id] ?? '', kind) === undefined));
+
+  const limit = $derived(read(texts.deadMax ?? '', 'count'));
+  const lowerLimit = $derived(limit != null && limit < config.deadMax ? limit : null);
+  const preview = new Detail<ChangePreview>();
+  $effect(() => {
+    if (lowerLimit === null) preview.clear();
+    else void preview.load(() => ask({ type: 'deadLetterLimitPreview', queue: name, limit: lowerLimit }), true);
+  });
+  const deletion = $derived(preview.error ?? preview.value?.text);
 
   function shown(ms: number | null): string {
     return ms === null ? '' : formatDuration(ms);
@@ -107,6 +119,7 @@
     {/each}
   {/each}
   {#if problem}<p class="bad" role="status">{problem}</p>{/if}
+  {#if deletion}<p class="warn" role="status" data-testid="queues.settings.deletion">{deletion}</p>{/if}
   <p>
     When there are too many dead letters, the oldest are deleted. Changes to the retry delay or retention period only
     apply to jobs that fail from now on.

@@ -3,12 +3,14 @@
 use crate::core_backend::CoreRows;
 use crate::core_backend::side_effects::{excess_dead_letters, save_and_execute};
 use crate::query::core_access::{execute, read_core};
+use onceover_actions::saved::text::forecast;
+use onceover_actions::ui::RowSource;
 use onceover_actions::ui::queues::queue_gone;
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::command::{Command, DeadLetterCommand, DlqPatch, QueueCommand, StallPatch};
 use onceover_engine::time::Millis;
 use onceover_views::api::result::{Outcome, bad_request, done, refused};
-use onceover_views::api::view::{ActionResult, ApiError, ConfigureQueue, RefusalCode};
+use onceover_views::api::view::{ActionResult, ApiError, ChangePreview, ConfigureQueue, RefusalCode};
 use onceover_views::text::words::{code, plural};
 use std::sync::Arc;
 
@@ -61,5 +63,15 @@ pub async fn configure(rows: &CoreRows, request: ConfigureQueue) -> Outcome {
             done(format!("{message} Removed {} above the new limit.", plural(excess as u64, "dead letter")))
         }
         Err(text) => refused(RefusalCode::NotPossible, text),
+    })
+}
+
+pub async fn preview_limit(rows: &CoreRows, queue: String, limit: u32) -> Result<ChangePreview, ApiError> {
+    let excess = read_core(&rows.broker, move |core| excess_dead_letters(core, &queue, limit as usize)).await?;
+    let Some(copies) = forecast(rows.backend(), &excess).await else { return Ok(ChangePreview::default()) };
+    let deleted = plural(excess.len() as u64, "dead letter");
+    Ok(ChangePreview {
+        text: format!("{deleted} above the new limit will be deleted, oldest first. {}", copies.text),
+        ..ChangePreview::default()
     })
 }

@@ -207,6 +207,8 @@ pub enum BrokerQuery {
     WhatIfScenario(WhatIfQuery),
     /// Returns a `RulePreview`: the effect of this `useRule` now.
     RulePreview(SetRule),
+    /// Returns a `ChangePreview` of the dead letters that this limit deletes. Its text is empty if there are none.
+    DeadLetterLimitPreview { queue: String, limit: u32 },
     /// Returns a queue's `GroupsView`.
     Groups(QueueRef),
     /// Returns a `ClientsView`.
