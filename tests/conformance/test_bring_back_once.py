@@ -320,3 +320,15 @@ def test_the_removed_tab_then_offers_the_change_before(t):
     confirm(t, "bringBack", id=changes[1])
     page = t.rpc("jobs", removed="only", limit=10)
     assert (page["savedChange"], page["canBringBack"]) == (changes[0], True)
+
+
+@on("bullmq", "bunqueue")
+def test_repeated_undo_passes_a_job_whose_key_has_come_back(t):
+    for value, key in (("plain", None), ("older", "k"), ("newer", "k")):
+        remove(t, t.server.add("q", {"v": value}, key=key))
+    for _ in range(2):
+        undo(run("jobs", t.address, "--removed").stderr)
+    assert payloads(t) == ["newer", "plain"]
+    assert "--change" not in run("jobs", t.address, "--removed").stderr
+    # A later removal of that key is offered again.
+    undo(run(*in_queue(t, "remove", "--all", "--state", "waiting", "--find", "newer", "--yes")).stderr)

@@ -29,7 +29,7 @@ def test_the_queue_of_a_change_is_named_until_its_copies_are_erased(t, broker):
     t.connect()
     for text in explanations(broker, t.address, "other", change, t.at):
         contains(text, "The change removed jobs from `q`")
-    contains(run("replay", t.address, "--queue", "other", "--removed", job, "--yes", code=3).stderr, "was removed from `q`")
+    assert "`q`" not in run("replay", t.address, "--queue", "other", "--removed", job, "--yes", code=3).stderr
     contains(run(*in_queue(t, "jobs", "--removed", "--change", change, "--find", "absent")).stderr, "No removed jobs found.")
     run("jobs", t.address, "--removed", "--erase", "--yes")
     for text in explanations(broker, t.address, "q", change, t.at):
@@ -42,6 +42,6 @@ def test_a_change_at_another_address_leads_to_the_activity_log(broker):
         node.ask("send", "bullmq6", "bull", "q", options={"jobId": "a"})
     output = run("remove", redis, "--queue", "q", "a", "--yes").stderr
     for text in explanations(broker, f"bunqueue://127.0.0.1:{broker.port}", "q", output.split()[-1]):
-        contains(text, "another address or database", "activity log")
+        contains(text, "another address or database", "`onceoverd activity`")
     contains(run("activity").stdout, redis)
     assert len(undo(output)) == len(rows("jobs", redis)) == 1

@@ -52,6 +52,7 @@ def test_a_removed_flow_is_replayed_as_advised(broker, library, scheme):
         assert ask("replayFlow", seq=seq, plan=preview["plan"])["ok"]
         assert {row["name"]: row["replayedBy"] for row in rows("jobs", *local, "--removed")} == {"parent": 3, "child": 4}
         contains(ask("replayFlowPreview", seq=seq)["warning"], "root is already pending")
+        assert "use Replay flow" not in run("replay", *local, "--change", change, "--yes", code=3).stderr
 
         complete_next(broker, library, node)
         assert statuses() == ["pending", "completed"]
@@ -60,3 +61,13 @@ def test_a_removed_flow_is_replayed_as_advised(broker, library, scheme):
     broker.start()
     assert statuses() == ["completed", "completed"]
     contains(broker.rpc({"type": "replayFlowPreview", "seq": 1})["warning"], "root has already completed")
+
+
+def test_the_list_of_adds_shows_a_failed_replay(broker):
+    local = ["--port", broker.port, "--queue", "q"]
+    with broker.connect() as wire:
+        job = wire.call("PUSH", queue="q", data={}, maxAttempts=1)["id"]
+        run("remove", *local, job, "--yes")
+        run("replay", *local, "--add", 1, "--yes")
+        assert wire.call("FAIL", id=wire.call("PULL", queue="q")["job"]["id"], error="no")["ok"]
+    assert run("adds", *local).stdout.count("Status: failed.") == 1

@@ -193,12 +193,15 @@ fn print(adds: &[Add], json: bool, Widths(widths): &mut Widths) {
         let job = add.job.as_deref().map(visible).filter(|id| !why.contains(&format!("`{id}`")));
         let job = job.map(|id| format!(" (job {id})")).unwrap_or_default();
         let end = add.trace.end.as_deref().map(|end| format!(" {}", end_sentence(end))).unwrap_or_default();
+        let has_other_job =
+            add.trace.status.as_ref().is_some_and(|report| report.job.is_some() && report.job != add.job);
         let end = match add.status() {
             AddStatus::Unknown => end,
             status if add.trace.status.as_ref().is_some_and(|report| report.replay > add.seq()) => {
                 format!("{end} Replayed later. Status: {}.", status.as_str())
             }
-            AddStatus::Completed | AddStatus::Pending | AddStatus::Failed if add.is_created() => end,
+            // Another job, such as that of a failed replay, can decide the status.
+            AddStatus::Completed | AddStatus::Pending | AddStatus::Failed if add.is_created() && !has_other_job => end,
             status => format!("{end} Status: {}.", status.as_str()),
         };
         terminal::print_wrapped(line.then(format!("  {why}")).then(Text::styled(Style::Dim, job)).then(end));

@@ -124,7 +124,7 @@ pub async fn list(
     }
     if !json && let Some(command) = removals.undo_command(archive, address)? {
         note(format!(
-            "To bring back the jobs of the latest listed removal that can be undone:\n  {command}\nFor one job, pass --removed ID instead of --change."
+            "To bring back the jobs of the latest listed removal that can be undone:\n  {command}\nFor one job, pass --removed ID instead of --change. `onceoverd activity` lists the other changes."
         ));
     }
     if has_gone {

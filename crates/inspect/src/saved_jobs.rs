@@ -209,7 +209,13 @@ impl<'a> SavedSource<'a> {
         let copies = self.select(id).await?;
         let plan = BringBack::plan(&copies, copies.selection.number.is_some()).await?;
         if plan.total() == 0 {
-            return Err(error(ApiErrorCode::Refused, [vec![plan.summary()], plan.warnings()].concat().join(" ")));
+            let mut sentences = [vec![plan.summary()], plan.warnings()].concat();
+            // The Removed tab keeps offering a change whose jobs may come back later.
+            if copies.selection.change.is_some() && plan.left_out() + plan.already_back > 0 {
+                sentences
+                    .push("To undo another removal, use the menu of one of its jobs on the Removed tab.".to_owned());
+            }
+            return Err(error(ApiErrorCode::Refused, sentences.join(" ")));
         }
         let server = self.rows()?.backend().server_ids();
         Ok(ChangePreview {

@@ -17,6 +17,7 @@ use onceover_backend::{
 use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::decision::predicted_sentences;
+use onceover_views::text::status::redundant_flow_note;
 use onceover_views::text::words::{code, count, plural};
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -33,7 +34,8 @@ const NEW_NODE: &str = "Redis may have had a failover since the removal.";
 const MAY_BE_ROLLED_BACK: &str =
     "If the server has lost recent writes, the job may have returned to its queue, and its work may run twice.";
 const CONCURRENT: &str = "Another command or window has just brought the job back, or is doing so now.";
-const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free, or remove the other job first.";
+const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free. You can remove the other job first, but its \
+    payload may be newer.";
 const SAME_KEY: &str =
     "The copy is kept. Bring it back on its own once the key is free: on the Removed tab, or with `--removed ID`.";
 const OLDER_PAYLOAD: &str =
@@ -197,9 +199,10 @@ impl BringBack {
             if tie == Tie::Flow
                 && !self.skipped.0.contains_key(<&str>::from(tie))
                 && let Some(add) = facts.originals.find(job)
-                && backend.plan_flow_replay(add.seq).await.is_ok()
+                && let Ok(flow) = backend.plan_flow_replay(add.seq).await
             {
-                reason += &format!(" To send its whole flow again, use Replay flow on add #{} in the UI.", add.seq);
+                let advice = format!("To send its whole flow again, use Replay flow on add #{} in the UI.", add.seq);
+                reason = format!("{reason} {}", redundant_flow_note(&flow).unwrap_or(advice));
             }
             self.skipped.add(tie.into(), saved, reason);
             return Ok(());

@@ -28,9 +28,8 @@ async fn plan(source: &dyn DetailSource, seq: u64) -> Result<Plan<ReplayFlow>, A
 
 pub async fn preview(source: &dyn DetailSource, seq: u64) -> Result<ChangePreview, ApiError> {
     let plan = plan(source, seq).await?;
-    let request = &plan.adds[plan.root()].request;
-    let root = code(&request.job.name);
-    let redundant = request.status.as_deref().and_then(redundant_flow_note);
+    let root = code(&plan.adds[plan.root()].request.job.name);
+    let redundant = redundant_flow_note(&plan);
     let size = plan.adds.len();
     let jobs = plural(size as u64, "job");
     Ok(ChangePreview {

@@ -5,7 +5,7 @@ use super::unconfirmed::{self, STATUS};
 use super::{Archive, ServerKey};
 use onceover_backend::budget::{CALL_TIMEOUT, ROUND_TRIP_BYTES};
 use onceover_backend::saved::{CopyFacts, CopyMatch, JobCopy, deferred_id};
-use onceover_backend::{Content, Job, JobState, QueueName};
+use onceover_backend::{Content, Job, JobState, QueueName, hash_of};
 use rusqlite::{OptionalExtension, Row, TransactionBehavior};
 use std::collections::{HashMap, HashSet};
 use std::sync::atomic::Ordering;
@@ -252,18 +252,42 @@ impl Archive {
     }
 
     /// Returns the latest change that has a selected job to bring back. Results, hints and buttons offer only such a change.
-    /// Of a change's jobs with the same key, only one counts, because undoing the change skips the others.
+    /// A job does not count if its key has come back with another job of the same change or a later one.
     pub fn last_undoable_change(&self, selection: &Selection) -> Result<Option<String>, String> {
         let condition = selection.condition();
-        // `NOT IN` with several columns would scan the whole list for each miss.
-        let key = "change || ' ' || queue || ' ' || key";
+        let queues = selection.queue_numbers();
+        let names: HashMap<i64, &QueueName> =
+            selection.queues.iter().map(|queue| (queue.number, &queue.name)).collect();
         // That change is usually the newest.
         let query = format!(
-            "SELECT change FROM jobs NOT INDEXED WHERE tie IS NULL AND replayed_as IS NULL AND {condition} AND {STATUS} != 'present'
-             AND (key IS NULL OR {key} NOT IN (SELECT {key} FROM jobs WHERE replayed_as IS NOT NULL AND key IS NOT NULL))
+            "SELECT change, queue, key, replayed_as IS NOT NULL FROM jobs NOT INDEXED
+             WHERE iif(replayed_as IS NULL, tie IS NULL AND {condition} AND {STATUS} != 'present', key IS NOT NULL AND queue IN ({queues}))
              ORDER BY number DESC"
         );
-        self.store.read(|connection| Ok(connection.query_row(&query, [], |row| row.get(0)).optional()?))
+        self.store.read(|connection| {
+            let mut statement = connection.prepare(&query)?;
+            let mut rows = statement.query([])?;
+            let mut returned_keys = HashSet::new();
+            // The change that is being read, and the keys of its jobs that are not back.
+            let mut current = String::new();
+            let mut open_keys = HashSet::new();
+            while let Some(row) = rows.next()? {
+                let change: String = row.get(0)?;
+                if change != current && !open_keys.is_empty() {
+                    break;
+                }
+                let Some(key) = row.get::<_, Option<String>>(2)? else { return Ok(Some(change)) };
+                let key = hash_of(&(names.get(&row.get(1)?), key));
+                if row.get(3)? {
+                    open_keys.remove(&key);
+                    returned_keys.insert(key);
+                } else if !returned_keys.contains(&key) {
+                    open_keys.insert(key);
+                }
+                current = change;
+            }
+            Ok((!open_keys.is_empty()).then_some(current))
+        })
     }
 
     /// Returns whether a change has a copy from any server.

@@ -1,6 +1,7 @@
 //! Says what became of an add's work.
 
 use crate::text::words::short_id;
+use onceover_backend::ReplayFlow;
 use onceover_backend::status::{AddStatus, Cause, NewerWork, StatusReport};
 use onceover_engine::model::ids::JobId;
 
@@ -72,8 +73,9 @@ pub fn redundant_replay_note(report: &StatusReport) -> Option<String> {
     }
 }
 
-/// Works like [`redundant_replay_note`], for a flow. `root` is the status of its root's add.
-pub fn redundant_flow_note(root: &StatusReport) -> Option<String> {
+/// Works like [`redundant_replay_note`], for a flow.
+pub fn redundant_flow_note(flow: &ReplayFlow) -> Option<String> {
+    let root = flow.adds.get(flow.root())?.request.status.as_deref()?;
     let job = job_name(root.job.as_deref(), "another job");
     match root.status {
         AddStatus::Completed => Some(format!("The flow's root has already completed as {job}.")),
