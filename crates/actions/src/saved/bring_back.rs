@@ -299,7 +299,9 @@ impl BringBack {
             Some(false) if plan.prediction.add.dedup.replace => Some("job"),
             _ => None,
         };
-        if let Some(later) = later.filter(|_| !self.is_single) {
+        if !self.is_single
+            && let Some(later) = later
+        {
             self.skipped.add(later, saved, format!("A later {later} of this change has the same key. {OLDER_PAYLOAD}"));
             return Ok(false);
         }
