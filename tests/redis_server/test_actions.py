@@ -151,6 +151,9 @@ def test_delete_a_schedule(local):
     name = local.rows("schedules")[0]["name"]
     with local.broker.connect() as wire:
         assert wire.call("Cron", name=name, queue="other", data={}, repeatEvery=HOUR)["ok"]
+        texts = [local.ask("deleteSchedulePreview", name=name, queue=queue)["text"] for queue in ("other", MAIL)]
+        contains(texts[0], "Existing jobs will be kept.")
+        contains(texts[1], "next run will be deleted", "A copy will be kept", "cannot be brought back")
         same([local.ask("actOnSchedule", name=name, act="delete", queue=queue)["ok"] for queue in ("mail", MAIL, MAIL)], [False, True, False])
         assert wire.call("CronGet", name=name)["ok"]
     local.do("call", "twin", method="removeRepeatableByKey" if local.is_bull else "removeJobScheduler", args=[name])

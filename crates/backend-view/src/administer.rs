@@ -1,6 +1,7 @@
 //! The changes that only local BullMQ and Bull queues need: erasing all queues, and deleting a schedule.
 
 use crate::connection::Connection;
+use onceover_actions::saved::text::forecast;
 use onceover_actions::ui::RowSource;
 use onceover_actions::ui::queues::queue_gone;
 use onceover_backend::{self as backend, DeleteSchedule, Purge, QueueName};
@@ -17,6 +18,19 @@ impl Connection {
             self.backend.purge(plan).await?.jobs.error.map_or(Ok(()), Err)?;
         }
         Ok(queues.len() as u64)
+    }
+
+    /// Says what happens to a schedule's jobs if the schedule is deleted.
+    pub async fn describe_schedule_deletion(&self, queue: &str, id: &str) -> Result<String, ApiError> {
+        let jobs = match self.find_queue(queue).await? {
+            Some(found) => self.backend.schedule_deletions(&found.name, id).await?,
+            None => Vec::new(),
+        };
+        let kept = "Jobs that are already due will be kept";
+        Ok(match forecast(&self.backend, &jobs).await {
+            Some(copies) => format!("{kept}, but the job of the next run will be deleted. {}", copies.text),
+            None => format!("{kept}."),
+        })
     }
 
     pub async fn delete_schedule(&self, queue: &str, id: &str) -> Outcome {

@@ -1,6 +1,6 @@
 //! The changes that need [`Capability::Administer`]. Only the local server's queues have it.
 
-use crate::{Backend, Capability, Cleaned, Cleanup, Guarded, JobState, Key, Outcome, Plan, QueueName, Result};
+use crate::{Backend, Capability, Cleaned, Cleanup, Guarded, Job, JobState, Key, Outcome, Plan, QueueName, Result};
 
 /// Why a connection lacks [`Capability::Administer`].
 pub const LOCAL_ONLY: &str = "This action is available only on the local broker.";
@@ -75,6 +75,15 @@ impl Guarded {
     pub async fn set_key_ttl(&self, plan: Plan<SetKeyTtl>) -> Result<Outcome> {
         let change = self.open(plan, Capability::Administer).await?;
         self.write_one(Capability::Administer, self.backend.set_key_ttl(&change)).await
+    }
+
+    /// Returns the jobs that would be deleted with a schedule now.
+    pub async fn schedule_deletions(&self, queue: &QueueName, id: &str) -> Result<Vec<Job>> {
+        let mut jobs = self.read(self.backend.next_runs(queue, id)).await?;
+        for job in &mut jobs {
+            job.links.is_tied = true;
+        }
+        Ok(jobs)
     }
 
     /// Returns [`Outcome::Stale`] if the schedule does not exist.

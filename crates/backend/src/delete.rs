@@ -102,7 +102,7 @@ impl Guarded {
 
     pub(crate) async fn delete_schedule_and_job(&self, queue: &QueueName, id: &str) -> Result<Outcome> {
         for _ in 0..SCHEDULE_ATTEMPTS_MAX {
-            let mut jobs = self.read(self.backend.next_runs(queue, id)).await?;
+            let mut jobs = self.schedule_deletions(queue, id).await?;
             let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
             match self.backend.delete_schedule(queue, id, &jobs).await.transpose() {
                 Some(outcome) => return saved.settle_together(jobs.len(), outcome),

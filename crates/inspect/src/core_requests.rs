@@ -97,6 +97,9 @@ impl Inspector {
             BrokerQuery::DeadLetterLimitPreview { queue, limit } => {
                 Reply::ChangePreview(queue_actions::preview_limit(self.rows()?, queue, limit).await?)
             }
+            BrokerQuery::DeleteSchedulePreview(schedule) => {
+                Reply::ChangePreview(self.preview_schedule_deletion(&schedule).await?)
+            }
             BrokerQuery::Groups(queue) => Reply::Groups(queue_limits::view(broker, queue).await?),
             BrokerQuery::Clients => {
                 let (read_only, redis) = (self.settings.read_only(), self.local_server()?.redis_clients().await);

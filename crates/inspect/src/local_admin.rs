@@ -5,9 +5,11 @@ use crate::local_queries::system_of;
 use crate::query::core_access::read_core;
 use onceover_actions::ui;
 use onceover_backend::QueueSystem::{BullMq, Bunqueue};
-use onceover_views::api::request::{BrokerAction, BrokerQuery, ScheduleAct, ScheduleVerb};
+use onceover_views::api::request::{BrokerAction, BrokerQuery, ScheduleAct, ScheduleRef, ScheduleVerb};
 use onceover_views::api::result::{not_found, refused};
-use onceover_views::api::view::{Action, ActionResult, ApiError, ApiErrorCode, RefusalCode, SettingChange};
+use onceover_views::api::view::{
+    Action, ActionResult, ApiError, ApiErrorCode, ChangePreview, RefusalCode, SettingChange,
+};
 use onceover_views::rows::values::split_qualified_id;
 use onceover_views::text::words::{code, queue_name};
 
@@ -93,6 +95,18 @@ impl Inspector {
             }
             queue => Ok(queue.clone()),
         }
+    }
+
+    pub(crate) async fn preview_schedule_deletion(&self, schedule: &ScheduleRef) -> Result<ChangePreview, ApiError> {
+        let ScheduleRef { queue, name } = schedule;
+        let effect = match system_of(queue) {
+            BullMq { database } => {
+                self.local_server()?.database(database).await?.describe_schedule_deletion(queue, name).await?
+            }
+            Bunqueue => "Existing jobs will be kept.".to_owned(),
+        };
+        let text = format!("The schedule will no longer add jobs. This cannot be undone. {effect}");
+        Ok(ChangePreview { text, ..ChangePreview::default() })
     }
 
     pub(crate) async fn check_broker_query(&self, query: &BrokerQuery) -> Result<(), ApiError> {

@@ -99,6 +99,7 @@ interface Reads {
   whatIfScenario: Scenario;
   rulePreview: RulePreview;
   deadLetterLimitPreview: ChangePreview;
+  deleteSchedulePreview: ChangePreview;
   webhooks: WebhooksView;
   groups: GroupsView;
   settings: SettingsView;

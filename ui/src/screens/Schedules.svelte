@@ -5,7 +5,6 @@
   import type { SchedulesSort } from '../bindings/SchedulesSort';
   import type { SchedulesView } from '../bindings/SchedulesView';
   import Banner from '../components/Banner.svelte';
-  import ConfirmDialog from '../components/ConfirmDialog.svelte';
   import DataTable from '../components/DataTable.svelte';
   import Empty from '../components/Empty.svelte';
   import FilterBox from '../components/FilterBox.svelte';
@@ -116,14 +115,19 @@
   let table = $state<ReturnType<typeof DataTable<ScheduleRow>>>();
   let shown = { first: 0, last: 30 };
   let held = false;
-  let isDeleting = $state(false);
-  let named = $state('');
-  let queue = $state('');
 
   function askToDelete(row: ScheduleRow): void {
-    named = row.name;
-    queue = row.queue;
-    isDeleting = true;
+    const schedule = { queue: row.queue, name: row.name };
+    plannedChange.pending = {
+      title: `Delete schedule "${visible(row.name)}" of ${quotedQueue(row.queue)}`,
+      verb: 'Delete schedule',
+      danger: true,
+      testid: 'schedules.delete.dialog',
+      load: async () => [
+        await ask({ type: 'deleteSchedulePreview', ...schedule }),
+        { type: 'actOnSchedule', ...schedule, act: 'delete' },
+      ],
+    };
   }
 
   function askToRun(row: ScheduleRow): void {
@@ -283,17 +287,3 @@
     </DataTable>
   </div>
 </div>
-
-<ConfirmDialog
-  bind:open={isDeleting}
-  title={`Delete schedule "${visible(named)}"`}
-  verb="Delete schedule"
-  testid="schedules.delete.dialog"
-  run={(send) => send({ type: 'actOnSchedule', name: named, queue, act: 'delete' })}
->
-  <p>
-    This schedule will no longer add jobs to {quotedQueue(queue)}. {isBullMq(queue)
-      ? 'The delayed job of its next run is removed, and its other jobs are kept.'
-      : 'Existing jobs are kept.'} This cannot be undone.
-  </p>
-</ConfirmDialog>

@@ -209,6 +209,8 @@ pub enum BrokerQuery {
     RulePreview(SetRule),
     /// Returns a `ChangePreview` of the dead letters that this limit deletes. Its text is empty if there are none.
     DeadLetterLimitPreview { queue: String, limit: u32 },
+    /// Returns the `ChangePreview` of an `actOnSchedule` that deletes the schedule.
+    DeleteSchedulePreview(ScheduleRef),
     /// Returns a queue's `GroupsView`.
     Groups(QueueRef),
     /// Returns a `ClientsView`.
