@@ -12,6 +12,7 @@ import http.client
 import json
 import os
 import random
+import sqlite3
 import statistics
 import sys
 import threading
@@ -34,11 +35,17 @@ ADDS, SAMPLES = 30_000, 50
 # Growth from the first to the last quarter of the run. The second one is for a short run, during which memory still settles: it is
 # what some 400 bytes an add would make.
 MEMORY_GROWTH_MAX, SHORT_GROWTH_MAX = 1.05, 1.15
-FILE_GROWTH_MAX = 1.2
+TABLES_GROWTH_MAX = 1.2
+# The space that WAITING_MAX jobs take. A sample can catch any number of them.
+WAITING_MB_MAX = 3
 # A log of changes of 64 MiB is merged by the next commit, whatever else goes on; a turn adds some MB at most.
 WAL_MB_MAX = 80
 # A connection may be between its end and its close when handles are counted.
 HANDLES_MORE_MAX = 5
+# A busy broker postpones saving the add log, so that table's size depends on the machine's speed. Its rows are counted instead.
+TABLE_BYTES = """SELECT sum((SELECT sum(pgsize) FROM dbstat WHERE dbstat.name = tables.name))
+    FROM sqlite_master AS tables WHERE tbl_name != 'last_adds'"""
+STORED_ADDS = "SELECT count(*) FROM last_adds"
 VIEWS = [{"type": "overview"}, {"type": "adds", "limit": 50}, {"type": "queues"}, {"type": "clients"}]
 
 
@@ -158,9 +165,15 @@ class Soak:
                 adds, queue = (self.add(dice) for _ in range(1_000)), f"q{number % QUEUES}"
                 # An entry of a batch has no command and queue of its own, and another name for its id.
                 jobs = [{"customId" if name == "jobId" else name: value for name, value in add.items() if name not in ("cmd", "queue")} for add in adds]
-                assert wire.call("PUSHB", queue=queue, jobs=jobs)["ok"]
+                # An add cannot extend the key of a completed job, and that would fail the whole batch.
+                for job in jobs:
+                    job.get("dedup", {}).pop("extend", None)
+                response = wire.call("PUSHB", queue=queue, jobs=jobs)
+                assert response["ok"], response["error"]
                 taken = wire.call("PULLB", queue=queue, count=1_000, owner="first")
                 assert wire.call("ACKB", ids=[job["id"] for job in taken["jobs"]], tokens=taken["tokens"])["ok"]
+        # Saving the backlog takes memory once, which must not count as growth.
+        until("the add log is saved", lambda: self.query(STORED_ADDS) == KEPT)
 
     def fill(self, kept):
         """Lets the traffic run until all completed jobs that are kept are its own."""
@@ -188,16 +201,21 @@ class Soak:
                 return
 
     def sample(self):
-        """What the process holds now: MB of memory, handles, threads, MB of the file and of its log."""
+        """What the process holds now: MB of memory, handles, threads, MB of the tables and of the WAL file."""
         proc = f"/proc/{self.broker.process.pid}"
         sizes = {name: os.path.getsize(os.path.join(self.broker.data, name)) / 1e6 for name in os.listdir(self.broker.data)}
         return {
             "rss": self.broker.memory_mib(),
             "handles": len(os.listdir(f"{proc}/fd")),
             "threads": until("the checkpoint thread ends", lambda: count_threads(proc)),
-            "file": sum(size for name, size in sizes.items() if name.endswith(".db")),
+            "tables": self.query(TABLE_BYTES) / 1e6,
             "wal": sum(size for name, size in sizes.items() if name.endswith("-wal")),
         }
+
+    def query(self, sql):
+        uri = Path(self.broker.data, "onceover.db").as_uri() + "?mode=ro"
+        with contextlib.closing(sqlite3.connect(uri, uri=True, timeout=PATIENCE_S)) as file:
+            return file.execute(sql).fetchone()[0]
 
 
 def count_threads(proc):
@@ -209,7 +227,7 @@ def count_threads(proc):
     return None if "onceover-merge" in names else len(names)
 
 
-def judge(samples, troubles, growth_max):
+def judge(samples, stored_adds, troubles, growth_max):
     """Prints the first and the last quarter, and returns how many bounds are broken."""
     quarter = max(1, len(samples) // 4)
     first, last = samples[:quarter], samples[-quarter:]
@@ -222,7 +240,8 @@ def judge(samples, troubles, growth_max):
 
     bounds = [
         ("memory in MB", middle(first, "rss"), middle(last, "rss"), middle(first, "rss") * growth_max),
-        ("file in MB", highest(first, "file"), highest(last, "file"), highest(first, "file") * FILE_GROWTH_MAX),
+        ("tables in MB", highest(first, "tables"), highest(last, "tables"), highest(first, "tables") * TABLES_GROWTH_MAX + WAITING_MB_MAX),
+        ("stored adds", *stored_adds, KEPT),
         ("log of changes in MB, highest", highest(first, "wal"), highest(samples, "wal"), WAL_MB_MAX),
         ("handles", highest(first, "handles"), highest(last, "handles"), highest(first, "handles") + HANDLES_MORE_MAX),
         ("threads", highest(first, "threads"), highest(last, "threads"), highest(first, "threads") + 1),
@@ -246,7 +265,9 @@ def main(args=None):
     adds, step, window_ms = ADDS, ADDS // SAMPLES, 1_000
     if asked.minutes:
         adds, step, window_ms = int(asked.minutes * 60 * asked.rate), int(asked.every * asked.rate), 30_000
-    with Broker(args=["--max-completed-jobs", str(asked.kept)]) as broker, contextlib.ExitStack() as cleanup:
+    # glibc's arenas do not share free memory. Timing decides which ones the log's entries use, and a short run ends before that settles.
+    env = {} if asked.minutes else {"MALLOC_ARENA_MAX": "1"}
+    with Broker(args=["--max-completed-jobs", str(asked.kept)], env=env) as broker, contextlib.ExitStack() as cleanup:
         soak, began = Soak(broker, window_ms), time.monotonic()
         cleanup.callback(soak.over.set)
         soak.prepare()
@@ -256,6 +277,7 @@ def main(args=None):
         if asked.minutes:
             soak.slow_down(asked.rate)
         samples = []
+        stored_adds = [soak.query(STORED_ADDS)]
         for sample in soak.samples(adds, step):
             samples.append(sample)
             if len(samples) % max(1, adds // step // 10) == 0:
@@ -264,7 +286,8 @@ def main(args=None):
         for thread in threads:
             thread.join(PATIENCE_S)
         print(f"{soak.adds:,} adds and {soak.done:,} completed jobs in {time.monotonic() - began:.0f} s, {len(samples)} samples")
-        broken = judge(samples, soak.troubles, MEMORY_GROWTH_MAX if asked.minutes else SHORT_GROWTH_MAX)
+        stored_adds.append(soak.query(STORED_ADDS))
+        broken = judge(samples, stored_adds, soak.troubles, MEMORY_GROWTH_MAX if asked.minutes else SHORT_GROWTH_MAX)
         print(f"{broken} bounds broken")
         broker.assert_did_not_exit()
         return 1 if broken else 0
