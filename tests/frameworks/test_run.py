@@ -14,6 +14,7 @@ from kit.assertions import PATIENCE_S, until
 from kit.broker import ROOT, program
 from kit.ephemeral import EphemeralBroker
 from kit.mcp import Mcp
+from kit.ports import reserve_port
 from kit.rest import Client
 
 TESTS = Path(ROOT) / "tests"
@@ -32,6 +33,12 @@ def project(tmp_path, monkeypatch):
         for name in names.split():
             (folder / "node_modules" / name).symlink_to(TESTS / suite / "npm/node_modules" / name)
     monkeypatch.chdir(folder)
+
+
+@pytest.fixture
+def broker_options():
+    """`run` notices every client, and another test's client may still reconnect to a port that the kernel assigns."""
+    return {"port": reserve_port()}
 
 
 def execute(*command, stdin="", **env):
@@ -296,10 +303,11 @@ def test_a_broker_with_a_token(broker):
 
 def test_streams_options_and_exit_codes_pass_through(redis):
     script = "console.log(fs.readFileSync(0, 'utf8'), process.title, fs.statSync(path.join(process.env.ONCEOVER_HOOK, '../../..')).mode & 0o777)"
-    done = run(0, "node", "-e", f"{script}; process.exit(7)", stdin="typed", NODE_OPTIONS="--title=mine")
+    done = run(reserve_port(), "node", "-e", f"{script}; process.exit(7)", stdin="typed", NODE_OPTIONS="--title=mine")
     assert (done.returncode, done.stdout) == (7, f"typed mine {0o700}\n")
     assert "Web UI: http://" in done.stderr and "No client connected" in done.stderr
-    assert [run(0, *command).returncode for command in (["./missing"], ["./open.cjs"], ["sh", "-c", "kill $$"], ["true"])] == [127, 126, 143, 1]
+    commands = (["./missing"], ["./open.cjs"], ["sh", "-c", "kill $$"], ["true"])
+    assert [run(reserve_port(), *command).returncode for command in commands] == [127, 126, 143, 1]
     assert "sh -c" in run(0, "node main.js").stderr
     assert list(Path("temporary files").glob("*/*.jsonl")) == []
     refused = run(redis.port, "echo", "ran")

@@ -144,7 +144,10 @@ impl ConnTable {
 
     pub(crate) fn connect(&mut self, client: Arc<Client>) {
         self.total_connections += 1;
-        self.newest = Some(Arc::clone(&client));
+        // Each connection registers from its own task, so they can arrive out of order.
+        if self.newest.as_ref().is_none_or(|newest| newest.conn < client.conn) {
+            self.newest = Some(Arc::clone(&client));
+        }
         let info = ConnInfo {
             client: Arc::clone(&client),
             commands: 0,

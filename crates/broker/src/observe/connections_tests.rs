@@ -44,6 +44,16 @@ fn commands_are_counted_while_the_connection_is_open() {
 }
 
 #[test]
+fn a_connection_that_registers_late_is_not_the_newest() {
+    let mut table = ConnTable::default();
+    table.connect(client(2));
+    table.connect(client(1));
+    assert_eq!(table.newest().map(|client| client.conn), Some(ConnId(2)));
+    table.connect(client(3));
+    assert_eq!(table.newest().map(|client| client.conn), Some(ConnId(3)));
+}
+
+#[test]
 fn only_the_newest_problems_are_kept() {
     let mut table = ConnTable::default();
     for number in 0..=PROBLEMS_MAX {
