@@ -42,10 +42,12 @@ WAITING_MB_MAX = 3
 WAL_MB_MAX = 80
 # A connection may be between its end and its close when handles are counted.
 HANDLES_MORE_MAX = 5
-# A busy broker postpones saving the add log, so that table's size depends on the machine's speed. Its rows are counted instead.
+# A busy broker postpones saving the add log, so that table's size depends on the machine's speed. It has fixed limits instead.
 TABLE_BYTES = """SELECT sum((SELECT sum(pgsize) FROM dbstat WHERE dbstat.name = tables.name))
     FROM sqlite_master AS tables WHERE tbl_name != 'last_adds'"""
 STORED_ADDS = "SELECT count(*) FROM last_adds"
+# The rest of the file: the add log and free pages. It levels off at about 100 MB.
+ADD_LOG_MB_MAX = 150
 VIEWS = [{"type": "overview"}, {"type": "adds", "limit": 50}, {"type": "queues"}, {"type": "clients"}]
 
 
@@ -201,13 +203,14 @@ class Soak:
                 return
 
     def sample(self):
-        """What the process holds now: MB of memory, handles, threads, MB of the tables and of the WAL file."""
+        """What the process holds now: MB of memory, handles, threads, MB of the database file, of its tables and of the WAL file."""
         proc = f"/proc/{self.broker.process.pid}"
         sizes = {name: os.path.getsize(os.path.join(self.broker.data, name)) / 1e6 for name in os.listdir(self.broker.data)}
         return {
             "rss": self.broker.memory_mib(),
             "handles": len(os.listdir(f"{proc}/fd")),
             "threads": until("the checkpoint thread ends", lambda: count_threads(proc)),
+            "file": sum(size for name, size in sizes.items() if name.endswith(".db")),
             "tables": self.query(TABLE_BYTES) / 1e6,
             "wal": sum(size for name, size in sizes.items() if name.endswith("-wal")),
         }
@@ -238,10 +241,14 @@ def judge(samples, stored_adds, troubles, growth_max):
     def highest(part, name):
         return max(sample[name] for sample in part)
 
+    def add_log_mb(part):
+        return max(sample["file"] - sample["tables"] for sample in part)
+
     bounds = [
         ("memory in MB", middle(first, "rss"), middle(last, "rss"), middle(first, "rss") * growth_max),
         ("tables in MB", highest(first, "tables"), highest(last, "tables"), highest(first, "tables") * TABLES_GROWTH_MAX + WAITING_MB_MAX),
         ("stored adds", *stored_adds, KEPT),
+        ("add log in MB, highest", add_log_mb(first), add_log_mb(samples), ADD_LOG_MB_MAX),
         ("log of changes in MB, highest", highest(first, "wal"), highest(samples, "wal"), WAL_MB_MAX),
         ("handles", highest(first, "handles"), highest(last, "handles"), highest(first, "handles") + HANDLES_MORE_MAX),
         ("threads", highest(first, "threads"), highest(last, "threads"), highest(first, "threads") + 1),
