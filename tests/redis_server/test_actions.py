@@ -160,6 +160,45 @@ def test_delete_a_schedule(local):
     same(local.data("mail"), local.data("twin"))
 
 
+@pytest.mark.parametrize("local", ["bullmq5", "bullmq6"], indirect=True)
+@pytest.mark.parametrize("action", ["delete", "obliterate"])
+def test_a_schedule_that_changed_after_the_preview_is_kept(local, action):
+    def preview():
+        planned = local.preview(action) if action == "obliterate" else local.ask("deleteSchedulePreview", name="daily", queue=MAIL)
+        kind = "obliterateQueue" if action == "obliterate" else "actOnSchedule"
+        return lambda: local.ask(kind, name="daily", act="delete", queue=MAIL, plan=planned["plan"])
+
+    repeat, template = {"pattern": "0 0 29 2 *"}, {"name": "report", "data": {}, "opts": {"attempts": 2, "removeOnFail": 5}}
+    local.do("schedule", id="daily", repeat=repeat, template=template)
+    for changed, change in ((repeat, {"pattern": "0 1 29 2 *"}), (repeat, {"limit": 9}), (template, {"data": {"to": "all"}})):
+        confirm = preview()
+        changed.update(change)
+        local.do("schedule", id="daily", repeat=repeat, template=template)
+        before = local.data("mail")
+        contains(confirm()["message"], "The queue was kept" if action == "obliterate" else "changed after the preview")
+        same(local.data("mail"), before)
+
+    # A program saves its schedules again at each start.
+    confirm = preview()
+    local.do("schedule", id="daily", repeat=repeat, template=template)
+    confirm()
+    same(local("KEYS", "bull:mail:repeat*"), [])
+
+
+@ALL
+def test_a_run_after_the_preview_does_not_keep_a_schedule(local):
+    first = local.do("schedule", id="daily", repeat={"every": HOUR})
+    [row] = local.rows("schedules")
+    schedule = {"name": row["name"], "queue": MAIL}
+    plan = local.ask("deleteSchedulePreview", **schedule)["plan"]
+    if local.do("state", id=first) == "delayed":
+        local.do("promote", id=first)
+    local.do("complete", id=local.do("take"))
+    contains(local.ask("actOnSchedule", act="delete", plan=plan, **schedule)["message"], "Deleted schedule")
+    same(local.rows("schedules"), [])
+    contains(local.ask("deleteSchedulePreview", **schedule)["message"], "no longer exists")
+
+
 @pytest.mark.parametrize("local", ["bullmq6"], indirect=True)
 def test_deleting_a_schedule_saves_the_latest_version_of_its_next_job(local):
     local.fill("mail")

@@ -37,9 +37,9 @@ use onceover_backend::saved::{CopyRead, JobCopy};
 use onceover_backend::{
     Add, AddEdits, AddRequest, AddResult, AddTarget, AddsMode, Backend, BoxFuture, Capabilities, Capability,
     CleanBatch, Cleaned, Cleanup, Error, ErrorKind, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail,
-    JobField, JobIdScope, JobLinks, JobsQuery, Key, KeyKind, LOCAL_ONLY, ListedJob, LogSelection, MinuteCount,
-    OriginalAdd, Outcome, Pages, PreparedAdd, Purge, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule, System,
-    TwinSearch, WaitingParent, Writer, async_trait,
+    JobField, JobIdScope, JobLinks, JobsQuery, Key, KeyKind, LOCAL_ONLY, ListedJob, ListedSchedule, LogSelection,
+    MinuteCount, OriginalAdd, Outcome, Pages, PreparedAdd, Purge, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule,
+    System, TwinSearch, WaitingParent, Writer, async_trait,
 };
 use parking_lot::Mutex;
 use redis::cmd;
@@ -385,11 +385,24 @@ impl Writer for BullMq {
         release::set_ttl(&self.servers, &change.key, change.ttl_ms).await
     }
 
-    async fn delete_schedule(&self, queue: &QueueName, id: &str, next_runs: &[Job]) -> Result<Option<Outcome>, Error> {
-        purge::delete_schedule(&self.servers, queue, id, next_runs).await
+    async fn listed_schedule(&self, queue: &QueueName, id: &str) -> Result<Option<ListedSchedule>, Error> {
+        Ok(purge::listed_schedules(&self.servers, queue, &[id.to_owned()]).await?.pop())
     }
 
-    async fn purge_targets(&self, queue: &QueueName, purge: Purge) -> Result<(Vec<ListedJob>, Vec<String>), Error> {
+    async fn delete_schedule(
+        &self,
+        queue: &QueueName,
+        schedule: &ListedSchedule,
+        next_runs: &[Job],
+    ) -> Result<Option<Outcome>, Error> {
+        purge::delete_schedule(&self.servers, queue, schedule, next_runs).await
+    }
+
+    async fn purge_targets(
+        &self,
+        queue: &QueueName,
+        purge: Purge,
+    ) -> Result<(Vec<ListedJob>, Vec<ListedSchedule>), Error> {
         purge::targets(&self.servers, queue, purge).await
     }
 

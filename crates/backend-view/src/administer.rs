@@ -1,13 +1,8 @@
-//! The changes that only local BullMQ and Bull queues need: erasing all queues, and deleting a schedule.
+//! Erases all local BullMQ and Bull queues.
 
 use crate::connection::Connection;
-use onceover_actions::saved::text::forecast;
-use onceover_actions::ui::RowSource;
-use onceover_actions::ui::queues::queue_gone;
-use onceover_backend::{self as backend, DeleteSchedule, Purge, QueueName};
-use onceover_views::api::result::{Outcome, done, refused};
-use onceover_views::api::view::{ApiError, RefusalCode};
-use onceover_views::text::words::code;
+use onceover_backend::{Purge, QueueName};
+use onceover_views::api::view::ApiError;
 
 impl Connection {
     /// Deletes all cached queues with whatever they contain, and returns their number.
@@ -18,29 +13,5 @@ impl Connection {
             self.backend.purge(plan).await?.jobs.error.map_or(Ok(()), Err)?;
         }
         Ok(queues.len() as u64)
-    }
-
-    /// Says what happens to a schedule's jobs if the schedule is deleted.
-    pub async fn describe_schedule_deletion(&self, queue: &str, id: &str) -> Result<String, ApiError> {
-        let jobs = match self.find_queue(queue).await? {
-            Some(found) => self.backend.schedule_deletions(&found.name, id).await?,
-            None => Vec::new(),
-        };
-        let kept = "Jobs that are already due will be kept";
-        Ok(match forecast(&self.backend, &jobs).await {
-            Some(copies) => format!("{kept}, but the job of the next run will be deleted. {}", copies.text),
-            None => format!("{kept}."),
-        })
-    }
-
-    pub async fn delete_schedule(&self, queue: &str, id: &str) -> Outcome {
-        let Some(found) = self.find_queue(queue).await? else { return Ok(queue_gone(queue)) };
-        let plan = self.backend.plan(DeleteSchedule { queue: found.name, id: id.to_owned() });
-        Ok(match self.backend.delete_schedule(plan).await? {
-            backend::Outcome::Applied => {
-                done(format!("Deleted schedule {}. Jobs that were already due were kept.", code(id)))
-            }
-            _ => refused(RefusalCode::Gone, format!("Schedule {} no longer exists.", code(id))),
-        })
     }
 }

@@ -15,10 +15,20 @@ pub struct SetKeyTtl {
     pub full_ttl_ms: Option<i64>,
 }
 
+/// A schedule as a plan has read it.
+#[derive(Clone, Debug)]
+pub struct ListedSchedule {
+    pub id: String,
+    /// Opaque token that changes with the schedule's timing, payload and options, but not with its runs.
+    pub version: String,
+}
+
+/// Only [`Guarded::plan_schedule_deletion`] creates one.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct DeleteSchedule {
     pub queue: QueueName,
-    pub id: String,
+    pub schedule: ListedSchedule,
 }
 
 /// A removal that concerns a whole queue.
@@ -59,7 +69,7 @@ pub struct PurgeQueue {
     pub queue: QueueName,
     pub purge: Purge,
     pub jobs: Vec<ListedJob>,
-    pub schedules: Vec<String>,
+    pub schedules: Vec<ListedSchedule>,
     /// The number of selected jobs that other work still needs.
     pub kept: u64,
 }
@@ -86,10 +96,17 @@ impl Guarded {
         Ok(jobs)
     }
 
-    /// Returns [`Outcome::Stale`] if the schedule does not exist.
+    /// Returns `None` if the queue has no such schedule.
+    pub async fn plan_schedule_deletion(&self, queue: QueueName, id: &str) -> Result<Option<Plan<DeleteSchedule>>> {
+        self.capabilities().require(Capability::Administer)?;
+        let schedule = self.read(self.backend.listed_schedule(&queue, id)).await?;
+        Ok(schedule.map(|schedule| self.plan(DeleteSchedule { queue, schedule })))
+    }
+
+    /// Returns [`Outcome::Stale`] if the schedule has changed or no longer exists.
     pub async fn delete_schedule(&self, plan: Plan<DeleteSchedule>) -> Result<Outcome> {
-        let DeleteSchedule { queue, id } = self.open(plan, Capability::Administer).await?;
-        self.write_one(Capability::Administer, self.delete_schedule_and_job(&queue, &id)).await
+        let DeleteSchedule { queue, schedule } = self.open(plan, Capability::Administer).await?;
+        self.write_one(Capability::Administer, self.delete_schedule_and_job(&queue, &schedule)).await
     }
 
     pub async fn plan_purge(&self, queue: QueueName, purge: Purge) -> Result<Plan<PurgeQueue>> {
@@ -109,8 +126,8 @@ impl Guarded {
             return Ok(Purged { jobs, schedules: 0, is_queue_deleted: false });
         }
         let rest = async {
-            for id in &schedules {
-                let outcome = self.write_one(capability, self.delete_schedule_and_job(&queue, id)).await?;
+            for schedule in &schedules {
+                let outcome = self.write_one(capability, self.delete_schedule_and_job(&queue, schedule)).await?;
                 deleted += u64::from(outcome == Outcome::Applied);
             }
             self.write_one(capability, self.delete_empty_queue(&queue, purge)).await

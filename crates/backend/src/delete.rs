@@ -7,7 +7,8 @@ use crate::saved::{Fate, ListOrder};
 use crate::saving::Saved;
 use crate::{
     AddJob, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, Decision, Deletions, Error, ErrorKind,
-    Guarded, Job, JobChange, JobState, Key, ListedJob, Outcome, Purge, QueueName, Result, System, Target,
+    Guarded, Job, JobChange, JobState, Key, ListedJob, ListedSchedule, Outcome, Purge, QueueName, Result, System,
+    Target,
 };
 use onceover_engine::model::key::{self, DecisionCode};
 use serde_json::Value;
@@ -100,11 +101,15 @@ impl Guarded {
         saved.settle_together(jobs.len(), self.backend.remove_flow(&jobs).await)
     }
 
-    pub(crate) async fn delete_schedule_and_job(&self, queue: &QueueName, id: &str) -> Result<Outcome> {
+    pub(crate) async fn delete_schedule_and_job(
+        &self,
+        queue: &QueueName,
+        schedule: &ListedSchedule,
+    ) -> Result<Outcome> {
         for _ in 0..SCHEDULE_ATTEMPTS_MAX {
-            let mut jobs = self.schedule_deletions(queue, id).await?;
+            let mut jobs = self.schedule_deletions(queue, &schedule.id).await?;
             let saved = self.save(&mut jobs, ListOrder::Unknown).await?;
-            match self.backend.delete_schedule(queue, id, &jobs).await.transpose() {
+            match self.backend.delete_schedule(queue, schedule, &jobs).await.transpose() {
                 Some(outcome) => return saved.settle_together(jobs.len(), outcome),
                 None => saved.discard(),
             }

@@ -82,7 +82,7 @@ mod writer;
 
 pub use add::{Add, AddResult, AddsMode, Decision};
 pub use add_plan::{AddJob, Loss};
-pub use administer::{DeleteSchedule, LOCAL_ONLY, ListedJob, Purge, PurgeQueue, Purged, SetKeyTtl};
+pub use administer::{DeleteSchedule, LOCAL_ONLY, ListedJob, ListedSchedule, Purge, PurgeQueue, Purged, SetKeyTtl};
 pub use async_trait::async_trait;
 pub use budget::LARGE_BYTES;
 pub use capability::{Capabilities, Capability};

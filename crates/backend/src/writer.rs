@@ -3,8 +3,8 @@
 use crate::saved::{CopyRead, JobCopy};
 use crate::{
     AddEdits, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Intent, Job, JobChange,
-    Key, ListedJob, LogSelection, OriginalAdd, Outcome, PreparedAdd, Purge, QueueName, Result, SetKeyTtl, Target,
-    async_trait,
+    Key, ListedJob, ListedSchedule, LogSelection, OriginalAdd, Outcome, PreparedAdd, Purge, QueueName, Result,
+    SetKeyTtl, Target, async_trait,
 };
 use std::sync::Arc;
 
@@ -137,14 +137,24 @@ pub trait Writer: Backend {
         Err(self.capabilities().unsupported(Capability::Administer))
     }
 
-    /// Deletes a schedule, and its next job if that is still delayed. [`Outcome::Stale`] means that it does not exist. Returns `None`,
-    /// and changes nothing, if `next_runs` are no longer the jobs to delete.
-    async fn delete_schedule(&self, _queue: &QueueName, _id: &str, _next_runs: &[Job]) -> Result<Option<Outcome>> {
+    /// Returns `None` if the queue has no such schedule. Changes nothing.
+    async fn listed_schedule(&self, _queue: &QueueName, _id: &str) -> Result<Option<ListedSchedule>> {
+        Err(self.capabilities().unsupported(Capability::Administer))
+    }
+
+    /// Deletes a schedule, and its next job if that is still delayed. [`Outcome::Stale`] means that the schedule has changed or no longer
+    /// exists. Returns `None`, and changes nothing, if `next_runs` are no longer the jobs to delete.
+    async fn delete_schedule(
+        &self,
+        _queue: &QueueName,
+        _schedule: &ListedSchedule,
+        _next_runs: &[Job],
+    ) -> Result<Option<Outcome>> {
         Err(self.capabilities().unsupported(Capability::Administer))
     }
 
     /// Lists the jobs and schedules that a purge selects. Changes nothing.
-    async fn purge_targets(&self, _queue: &QueueName, _purge: Purge) -> Result<(Vec<ListedJob>, Vec<String>)> {
+    async fn purge_targets(&self, _queue: &QueueName, _purge: Purge) -> Result<(Vec<ListedJob>, Vec<ListedSchedule>)> {
         Err(self.capabilities().unsupported(Capability::Administer))
     }
 

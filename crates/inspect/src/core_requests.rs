@@ -98,7 +98,7 @@ impl Inspector {
                 Reply::ChangePreview(queue_actions::preview_limit(self.rows()?, queue, limit).await?)
             }
             BrokerQuery::DeleteSchedulePreview(schedule) => {
-                Reply::ChangePreview(self.preview_schedule_deletion(&schedule).await?)
+                Reply::ChangePreview(self.preview_schedule_deletion(schedule).await?)
             }
             BrokerQuery::Groups(queue) => Reply::Groups(queue_limits::view(broker, queue).await?),
             BrokerQuery::Clients => {
@@ -166,7 +166,7 @@ impl Inspector {
                 ui::purge::apply(self.rows()?, Action::Obliterate, &queue, plan).await
             }
             BrokerAction::ConfigureQueue(request) => queue_actions::configure(self.rows()?, request).await,
-            BrokerAction::ActOnSchedule(request) => schedules::delete(broker, request).await,
+            BrokerAction::ActOnSchedule(request) => schedules::delete(self.rows()?, plan, request).await,
             BrokerAction::AddWebhook(new) => webhooks::add(broker, new).await,
             BrokerAction::ActOnWebhook(request) => webhooks::act(broker, request).await,
             BrokerAction::UseRule(rule) => rules::change(broker, rule, plan).await,

@@ -35,7 +35,8 @@ impl Inspector {
                 ui::purge::apply(&*connection().await?, Action::Obliterate, &queue, plan).await
             }
             BrokerAction::ActOnSchedule(ScheduleAct { name, act: ScheduleVerb::Delete, .. }) => {
-                connection().await?.delete_schedule(&queue, name).await
+                let schedule = ScheduleRef { queue, name: name.clone() };
+                ui::delete_schedule::apply(&*connection().await?, plan, schedule).await
             }
             _ => return Ok(Some(refused(RefusalCode::NotPossible, bunqueue_only(feature, &queue)))),
         };
@@ -97,16 +98,13 @@ impl Inspector {
         }
     }
 
-    pub(crate) async fn preview_schedule_deletion(&self, schedule: &ScheduleRef) -> Result<ChangePreview, ApiError> {
-        let ScheduleRef { queue, name } = schedule;
-        let effect = match system_of(queue) {
+    pub(crate) async fn preview_schedule_deletion(&self, schedule: ScheduleRef) -> Result<ChangePreview, ApiError> {
+        match system_of(&schedule.queue) {
             BullMq { database } => {
-                self.local_server()?.database(database).await?.describe_schedule_deletion(queue, name).await?
+                ui::delete_schedule::preview(&*self.local_server()?.database(database).await?, schedule).await
             }
-            Bunqueue => "Existing jobs will be kept.".to_owned(),
-        };
-        let text = format!("The schedule will no longer add jobs. This cannot be undone. {effect}");
-        Ok(ChangePreview { text, ..ChangePreview::default() })
+            Bunqueue => ui::delete_schedule::preview(self.rows()?, schedule).await,
+        }
     }
 
     pub(crate) async fn check_broker_query(&self, query: &BrokerQuery) -> Result<(), ApiError> {

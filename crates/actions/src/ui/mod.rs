@@ -2,6 +2,7 @@
 
 pub mod add_form;
 pub mod adds;
+pub mod delete_schedule;
 pub mod details;
 pub mod flow_replay;
 pub mod flows;

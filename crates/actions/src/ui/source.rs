@@ -4,8 +4,8 @@ use crate::Report;
 use crate::ui::jobs::JobsPlan;
 use crate::ui::queues::CleanPlan;
 use onceover_backend::{
-    AddJob, Cleanup, Error, Guarded, Instant, Job, Key, OriginalAdd, Plan, PurgeQueue, Queue, QueueName, RemoveFlow,
-    ReplayFlow, async_trait,
+    AddJob, Cleanup, DeleteSchedule, Error, Guarded, Instant, Job, Key, OriginalAdd, Plan, PurgeQueue, Queue,
+    QueueName, RemoveFlow, ReplayFlow, async_trait,
 };
 use onceover_views::api::request::{JobsQuery, KeyRef, KeysQuery};
 use onceover_views::api::view::{Action, ActionResult, ApiError, JobRow, KeyRow};
@@ -20,6 +20,7 @@ pub struct Plans {
     pub(super) flow_replays: PlanStore<Plan<ReplayFlow>>,
     pub(super) recoveries: PlanStore<crate::recovery::Recovery>,
     pub(super) schedule_runs: PlanStore<Plan<AddJob>>,
+    pub(super) schedule_deletions: PlanStore<Plan<DeleteSchedule>>,
     pub(super) cleanups: PlanStore<CleanPlan>,
     pub(super) purges: PlanStore<Plan<PurgeQueue>>,
 }

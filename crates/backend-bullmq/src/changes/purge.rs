@@ -10,7 +10,7 @@ use crate::schedules::schedule_state::hashed_names;
 use crate::transport::keyspace::{Flavor, Keyspace, escape_glob};
 use crate::transport::servers::Servers;
 use crate::transport::value::{list, number, text};
-use onceover_backend::{Error, ErrorKind, Job, JobState, ListedJob, Outcome, Purge, QueueName};
+use onceover_backend::{Error, ErrorKind, Job, JobState, ListedJob, ListedSchedule, Outcome, Purge, QueueName};
 use redis::{Value, cmd};
 use std::collections::HashSet;
 
@@ -34,7 +34,7 @@ pub async fn targets(
     servers: &Servers,
     queue: &QueueName,
     purge: Purge,
-) -> Result<(Vec<ListedJob>, Vec<String>), Error> {
+) -> Result<(Vec<ListedJob>, Vec<ListedSchedule>), Error> {
     if let Purge::Clean(_) = purge {
         return Err(Error::new(ErrorKind::Forbidden, "BullMQ and Bull queues are cleaned by their oldest jobs."));
     }
@@ -57,8 +57,31 @@ pub async fn targets(
     }
     let keyspace = Keyspace::from(queue);
     let conn = servers.for_queue(&keyspace).await?;
-    let schedules = conn.query_one(cmd("ZRANGE").arg(keyspace.key("repeat")).arg(0).arg(-1)).await?;
-    Ok((jobs, list(&schedules).iter().filter_map(text).collect()))
+    let ids = conn.query_one(cmd("ZRANGE").arg(keyspace.key("repeat")).arg(0).arg(-1)).await?;
+    let ids: Vec<String> = list(&ids).iter().filter_map(text).collect();
+    let mut schedules = Vec::new();
+    for page in ids.chunks(PAGE_JOBS) {
+        schedules.extend(listed_schedules(servers, queue, page).await?);
+    }
+    Ok((jobs, schedules))
+}
+
+/// Omits the schedules that do not exist.
+pub async fn listed_schedules(
+    servers: &Servers,
+    queue: &QueueName,
+    ids: &[String],
+) -> Result<Vec<ListedSchedule>, Error> {
+    let mut args = vec!["schedule_versions", ""];
+    args.extend(ids.iter().map(String::as_str));
+    let versions = step(servers, queue, &args).await?;
+    let mut schedules = Vec::new();
+    for (id, version) in ids.iter().zip(list(&versions)) {
+        if let Some(version) = text(version) {
+            schedules.push(ListedSchedule { id: id.clone(), version });
+        }
+    }
+    Ok(schedules)
 }
 
 fn parse(row: &Value, state: JobState) -> Option<ListedJob> {
@@ -93,17 +116,17 @@ pub async fn remove_jobs(
 pub async fn delete_schedule(
     servers: &Servers,
     queue: &QueueName,
-    id: &str,
+    schedule: &ListedSchedule,
     next_runs: &[Job],
 ) -> Result<Option<Outcome>, Error> {
     let library = if control::connect(servers, queue).await?.2 == Flavor::Bull { "bull" } else { "bullmq" };
-    let names = hashed_names(id);
+    let names = hashed_names(&schedule.id);
     let mut copies = serde_json::json!({});
     for job in next_runs {
         copies[&job.id] = job.copied.as_ref().map_or("", |copied| &copied.job).into();
     }
     let copies = copies.to_string();
-    let mut args = vec!["schedule", library, &copies, id];
+    let mut args = vec!["schedule", library, &copies, &schedule.version, &schedule.id];
     args.extend(names.iter().map(String::as_str));
     let response = step(servers, queue, &args).await?;
     Ok((text(&response).as_deref() != Some("changed")).then(|| outcome(&response)))

@@ -96,13 +96,30 @@ function steps.remove()
   return outcomes
 end
 
--- The mode is the library. Arguments: a JSON object with the copy's version for each saved job, the schedule's ID, then the other names
--- that the IDs of its jobs can contain. Returns 'changed' unless exactly the saved jobs would be deleted.
+-- Returns false if the schedule does not exist. The ID of an older repeatable job contains its timing, so it needs no hash.
+local function schedule_version(id)
+  if not redis.call('ZSCORE', base .. 'repeat', id) then return false end
+  local fields = redis.pcall('HMGET', base .. 'repeat:' .. id, 'name', 'pattern', 'every', 'tz', 'startDate', 'endDate', 'limit', 'data', 'opts')
+  local digests = {}
+  for index, value in ipairs(fields) do digests[index] = redis.sha1hex(value or '') end
+  return redis.sha1hex(table.concat(digests))
+end
+
+-- Arguments: the IDs of schedules.
+function steps.schedule_versions()
+  local versions = {}
+  for index = 3, #ARGV do versions[index - 2] = schedule_version(ARGV[index]) end
+  return versions
+end
+
+-- The mode is the library. Arguments: a JSON object with the copy's version for each saved job, the schedule's version and ID, then the
+-- other names that the IDs of its jobs can contain. Returns 'changed' unless exactly the saved jobs would be deleted.
 function steps.schedule()
   local copies, next_runs = cjson.decode(ARGV[3]), {}
-  local next_at = redis.call('ZSCORE', base .. 'repeat', ARGV[4])
-  if not next_at then return 'stale' end
-  for index = 4, #ARGV do
+  local schedule = ARGV[5]
+  if schedule_version(schedule) ~= ARGV[4] then return 'stale' end
+  local next_at = redis.call('ZSCORE', base .. 'repeat', schedule)
+  for index = 5, #ARGV do
     local id = table.concat({'repeat', ARGV[index], next_at}, ':')
     if redis.call('ZSCORE', base .. 'delayed', id) then
       if not copies[id] or not matches_copy(base, {id = id, copy = copies[id]}) then return 'changed' end
@@ -112,8 +129,8 @@ function steps.schedule()
   for id in pairs(copies) do
     if not next_runs[id] then return 'changed' end
   end
-  redis.call('ZREM', base .. 'repeat', ARGV[4])
-  redis.call('DEL', base .. 'repeat:' .. ARGV[4])
+  redis.call('ZREM', base .. 'repeat', schedule)
+  redis.call('DEL', base .. 'repeat:' .. schedule)
   for id in pairs(next_runs) do
     unlist(id, 'delayed')
     delete_job(read_job(id))

@@ -60,7 +60,7 @@ impl Command {
                 ScheduleCommand::Get { .. } | ScheduleCommand::List => true,
                 ScheduleCommand::Save(_)
                 | ScheduleCommand::Delete { .. }
-                | ScheduleCommand::RemoveMoved { .. }
+                | ScheduleCommand::DeleteUnchanged { .. }
                 | ScheduleCommand::RunNow { .. } => false,
             },
             Command::Webhook(request) => match request {

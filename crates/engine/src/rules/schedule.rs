@@ -58,7 +58,7 @@ impl Engine {
                 self.delete_schedule(now, schedule.id, effects);
                 Ok(Reply::Ok)
             }
-            ScheduleCommand::RemoveMoved { rule, data } => {
+            ScheduleCommand::DeleteUnchanged { rule, data } => {
                 let schedule = found(self, &rule.name)?;
                 if (schedule.rule, schedule.data) != (rule, data) {
                     return Err(Rejection::Schedule(ScheduleRejection::NotFound));

@@ -1,19 +1,19 @@
 //! The schedule list and its actions.
 
+use crate::core_backend::CoreRows;
 use crate::jobs::removed::PREFIX as REMOVED_PREFIX;
-use crate::query::core_access::{execute, read_core};
+use crate::query::core_access::read_core;
+use onceover_actions::ui::delete_schedule;
 use onceover_backend::JobState;
 use onceover_broker::BrokerHandle;
 use onceover_broker::add_log::{AddEntry, AddLog};
-use onceover_engine::api::command::{Command, ScheduleCommand};
 use onceover_engine::model::schedule::{RunOutcome, Schedule, Timing};
-use onceover_views::api::request::{ScheduleAct, SchedulesQuery, SchedulesSort};
-use onceover_views::api::result::{Outcome, bad_request, done, refused};
-use onceover_views::api::view::{ApiError, RefusalCode, ScheduleRow, SchedulesView};
+use onceover_views::api::request::{ScheduleAct, ScheduleRef, SchedulesQuery, SchedulesSort};
+use onceover_views::api::result::{Outcome, bad_request};
+use onceover_views::api::view::{ApiError, ScheduleRow, SchedulesView};
 use onceover_views::payload::Needle;
 use onceover_views::rows::values::{qualified_id, split_qualified_id};
 use onceover_views::text::schedule::describe;
-use onceover_views::text::words::code;
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -177,19 +177,14 @@ fn show_run(row: &mut ScheduleRow, entry: &AddEntry) {
     }
 }
 
-/// Deletes a schedule, unless it now belongs to another queue than the request names.
-pub async fn delete(broker: &BrokerHandle, ScheduleAct { name, queue, .. }: ScheduleAct) -> Outcome {
-    let label = code(&name);
-    let command = Command::Schedule(ScheduleCommand::Delete { name: name.as_str().into() });
-    let is_named = move |schedule: &Schedule| {
-        *schedule.rule.name == *name && queue.as_deref().is_none_or(|queue| *schedule.rule.spec.queue == *queue)
-    };
-    if read_core(broker, move |core| core.engine.schedules().any(is_named)).await?
-        && execute(broker, command).await?.is_ok()
-    {
-        return Ok(done(format!("Deleted schedule {label}. Its existing jobs were kept.")));
+/// A request without a queue names a bunqueue schedule, whose name is unique in the broker.
+pub async fn delete(rows: &CoreRows, plan: Option<&str>, ScheduleAct { name, queue, .. }: ScheduleAct) -> Outcome {
+    let wanted = name.clone();
+    let owner = read_core(&rows.broker, move |core| Some(core.engine.schedule(&wanted)?.rule.spec.queue.to_string()));
+    match queue.or(owner.await?) {
+        Some(queue) => delete_schedule::apply(rows, plan, ScheduleRef { queue, name }).await,
+        None => Ok(delete_schedule::schedule_gone(&name)),
     }
-    Ok(refused(RefusalCode::Gone, format!("Schedule {label} no longer exists.")))
 }
 
 #[cfg(test)]

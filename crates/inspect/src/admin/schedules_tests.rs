@@ -72,6 +72,27 @@ fn a_schedule_is_listed_run_and_deleted() {
 }
 
 #[test]
+fn a_schedule_that_changed_after_the_preview_is_kept() {
+    let bench = TestBroker::new();
+    let every = |ms| save(&bench, "tick", Timing::Every(Millis(ms)), None, None);
+    let preview = || bench.call(json!({ "type": "deleteSchedulePreview", "name": "tick", "queue": "reports" }));
+    let delete = |preview: Value| {
+        let request = json!({ "type": "actOnSchedule", "name": "tick", "act": "delete", "plan": preview["plan"] });
+        bench.call(request)["message"].clone()
+    };
+    every(90_000);
+    let outdated = preview();
+    every(60_000);
+    assert_eq!(delete(outdated), "Schedule `tick` changed after the preview. Nothing was changed.");
+    assert_eq!(list(&bench, "")["all"], 1);
+
+    let current = preview();
+    every(60_000);
+    bench.call(json!({ "type": "runSchedule", "name": "tick", "queue": "reports" }));
+    assert_eq!(delete(current), "Deleted schedule `tick`. Its existing jobs were kept.");
+}
+
+#[test]
 fn pagination_returns_each_schedule_once_in_every_order() {
     let bench = TestBroker::new();
     for index in 0..450 {

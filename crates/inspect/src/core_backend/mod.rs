@@ -13,6 +13,7 @@ mod purge;
 mod queued;
 mod requests;
 mod row_source;
+mod schedules;
 pub mod side_effects;
 pub mod single_job;
 
@@ -23,9 +24,9 @@ use crate::query::{local_key, local_queue};
 use onceover_backend::saved::{CopyRead, JobCopy};
 use onceover_backend::{
     Add, AddEdits, AddRequest, AddResult, AddsMode, Backend, Capabilities, Capability, Error, ErrorKind, Failing,
-    IdentityCheck, Job, JobAction, JobChange, JobDetail, JobLinks, JobsQuery, Key, ListedJob, LogSelection,
-    OriginalAdd, Outcome, Pages, PreparedAdd, Purge, Queue, QueueName, QueuePolicy, Result, SetKeyTtl, System, Target,
-    TwinSearch, Writer, async_trait,
+    IdentityCheck, Job, JobAction, JobChange, JobDetail, JobLinks, JobsQuery, Key, ListedJob, ListedSchedule,
+    LogSelection, OriginalAdd, Outcome, Pages, PreparedAdd, Purge, Queue, QueueName, QueuePolicy, Result, SetKeyTtl,
+    System, Target, TwinSearch, Writer, async_trait,
 };
 use onceover_broker::{BrokerDown, BrokerHandle, CoreView};
 use onceover_engine::api::command::{Command, QueueCommand};
@@ -263,8 +264,21 @@ impl Writer for CoreBackend {
         write(&self.0, Command::Queue(command)).await.map(drop)
     }
 
+    async fn listed_schedule(&self, queue: &QueueName, id: &str) -> Result<Option<ListedSchedule>> {
+        schedules::listed(&self.0, queue, id).await
+    }
+
+    async fn delete_schedule(
+        &self,
+        queue: &QueueName,
+        schedule: &ListedSchedule,
+        _next_runs: &[Job],
+    ) -> Result<Option<Outcome>> {
+        schedules::delete(&self.0, queue, schedule).await.map(Some)
+    }
+
     /// Lists no schedules, because bunqueue's schedules outlive their queue.
-    async fn purge_targets(&self, queue: &QueueName, purge: Purge) -> Result<(Vec<ListedJob>, Vec<String>)> {
+    async fn purge_targets(&self, queue: &QueueName, purge: Purge) -> Result<(Vec<ListedJob>, Vec<ListedSchedule>)> {
         Ok((purge::targets(&self.0, queue, purge).await?, Vec::new()))
     }
 

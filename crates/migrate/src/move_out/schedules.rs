@@ -154,7 +154,7 @@ impl Mover {
         forget_imported_schedules(&self.broker, schedules.iter().map(|schedule| Arc::clone(&schedule.rule.name)))
             .await?;
         let remove = |Schedule { rule, data, .. }: &Schedule| {
-            Command::Schedule(ScheduleCommand::RemoveMoved { rule: Arc::clone(rule), data: data.clone() })
+            Command::Schedule(ScheduleCommand::DeleteUnchanged { rule: Arc::clone(rule), data: data.clone() })
         };
         let rejections = self.apply(schedules.iter().map(remove).collect()).await?;
         let (mut changed, mut error) = (Vec::new(), None);

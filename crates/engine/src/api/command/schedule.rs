@@ -20,8 +20,8 @@ pub enum ScheduleCommand {
         /// The schedule's name.
         name: Arc<str>,
     },
-    /// Deletes a schedule that has moved to another server, unless it has been edited since it was copied.
-    RemoveMoved { rule: Arc<ScheduleSpec>, data: Option<Payload> },
+    /// Deletes a schedule, unless it has been edited since it was read.
+    DeleteUnchanged { rule: Arc<ScheduleSpec>, data: Option<Payload> },
     /// The UI's Run now action. The extra run is not counted and does not move the next run.
     RunNow {
         /// The schedule's name.
