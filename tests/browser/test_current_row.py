@@ -84,9 +84,14 @@ def test_select_all_takes_only_the_keys_that_match_a_text_with_a_colon(keys):
     expect(keys.at("keys.bulk.release")).to_have_text("Release 1…")
 
 
-def test_an_invalid_filter_selects_nothing(keys):
+def test_the_palette_acts_on_a_selection_and_an_invalid_filter_selects_nothing(keys):
     keys.at("table.checkAll").click()
     expect(keys.at("keys.bulk.release")).to_have_text("Release 6…")
+    press(keys, "Control+k")
+    expect(keys.at("palette.item").first).to_contain_text("Release 6…")
+    press(keys, "Enter")
+    expect(keys.page.locator(DIALOG)).to_contain_text("6 keys")
+    press(keys, "Escape")
     keys.at("keys.filter").fill("left:soon")
     press(keys, "Enter")
     expect(keys.at("keys.filter.problem")).to_contain_text("is not a duration")

@@ -2,8 +2,7 @@
 <script lang="ts" generics="Row">
   import { count } from '../lib/format';
   import { handsOverFocus } from '../lib/listFocus';
-  import { live } from '../lib/live.svelte';
-  import { bulkLabel, forMany, type RowAction } from '../lib/rowActions.svelte';
+  import { bulkLabel, canRunBulk, forMany, type RowAction } from '../lib/rowActions.svelte';
   import type { Selection } from '../lib/selection.svelte';
 
   interface Props {
@@ -51,7 +50,7 @@
       type="button"
       class="btn"
       class:danger={action.danger}
-      disabled={action.changes && !live.canAct}
+      disabled={!canRunBulk(action)}
       data-testid="{testid}.bulk.{action.id}"
       onclick={() => action.bulk?.run(selection)}
     >

@@ -7,7 +7,7 @@
   import { untrack, type Snippet } from 'svelte';
   import { settings, rowHeight } from '../lib/settings.svelte';
   import type { ColumnChoice } from '../lib/columns.svelte';
-  import { isRowShortcut, pressOnCurrentRow, provideCurrentRow } from '../lib/currentRow.svelte';
+  import { isRowShortcut, pressOnCurrentRow, provideCurrentRow, provideSelectedRows } from '../lib/currentRow.svelte';
   import { focusDrawer, registerList } from '../lib/listFocus';
   import { pressOnSelection, type RowAction } from '../lib/rowActions.svelte';
   import type { Selection } from '../lib/selection.svelte';
@@ -155,6 +155,15 @@
     return row && p.actions && p.nameOf && !isEntering ? { name: p.nameOf(row), row, actions: p.actions } : null;
   });
 
+  /** The selection that shortcuts and the palette act on. If only the active row is selected, they act on that row. */
+  const actedOn = $derived.by(() => {
+    const { selection, actions = [], total } = p;
+    const row = isEntering ? undefined : p.rows[activeIndex];
+    if (!selection?.any || (row && !selection.isMany(total) && selection.has(p.rowKey(row)))) return null;
+    return { selection, actions, total };
+  });
+  provideSelectedRows(() => (p.stale ? null : actedOn));
+
   // The cursor stays on the drawer's item when the drawer closes.
   $effect(() => {
     if (!p.open) return;
@@ -226,19 +235,16 @@
     else if (((event.shiftKey && event.key === 'F10') || event.key === 'ContextMenu') && row) menuOnActive(row);
     else if (plain && move(event)) void 0;
     else if (select(event, row)) void 0;
-    else if (!pressOnSelected(event, row) && !pressOnCurrentRow(event)) return;
+    else if (!pressOnSelected(event) && !pressOnCurrentRow(event)) return;
     event.preventDefault();
     event.stopPropagation();
   }
 
-  /** A shortcut applies to the selected rows, unless only the active row is selected. */
-  function pressOnSelected(event: KeyboardEvent, row: Row | undefined): boolean {
-    const { selection, actions = [], total } = p;
-    if (!selection?.any || !isRowShortcut(event)) return false;
-    if (row && !selection.isMany(total) && selection.has(p.rowKey(row))) return false;
+  function pressOnSelected(event: KeyboardEvent): boolean {
+    if (!actedOn || !isRowShortcut(event)) return false;
     // The selected rows still answer the previous query.
     if (p.stale) return true;
-    return pressOnSelection(actions, event, selection, total);
+    return pressOnSelection(actedOn.actions, event, actedOn.selection, actedOn.total);
   }
 
   function openByKeyboard(row: Row) {

@@ -1,5 +1,5 @@
 // The palette's commands. Their availability comes from the connection's capabilities.
-import { currentRow } from './currentRow.svelte';
+import { currentRow, selectedRows } from './currentRow.svelte';
 import { openAlerts } from '../alerts/panel.svelte';
 import { manageConnections, openConnectionDialog } from '../connections/dialog.svelte';
 import { connectTo } from '../connections/open.svelte';
@@ -36,12 +36,17 @@ const SCREEN_DETAILS: Partial<Record<Screen, string>> = {
   start: 'Connect a client',
 };
 
-/** Returns the commands for the current row and the current connection, in display order. */
+/** Returns the commands for the selected rows, the current row and the current connection, in display order. */
 export function paletteCommands(showShortcuts: () => void): PaletteCommand[] {
   const row = currentRow();
+  const selected = selectedRows();
   return [
+    ...(selected?.commands() ?? []).map(({ id, label, key, run }) => {
+      return command(`selection.${id}`, label, run, { detail: 'selected rows', hint: key });
+    }),
     ...(row?.commands() ?? []).map(({ id, label, key, run, reason }) => {
-      return command(`row.${id}`, label, run, { detail: row?.name ?? '', hint: key, reason: reason ?? null });
+      const hint = selected?.keys.includes(key) ? '' : key;
+      return command(`row.${id}`, label, run, { detail: row?.name ?? '', hint, reason: reason ?? null });
     }),
     ...screenCommands(),
     ...jobCommands(),

@@ -88,6 +88,10 @@ export function forMany<Row>(actions: RowAction<Row>[], selection: Selection<Row
   );
 }
 
+export function canRunBulk<Row>(action: RowAction<Row>): boolean {
+  return live.canAct || !action.changes;
+}
+
 /** Returns a bulk action's label, which counts only the selected rows that allow the action. */
 export function bulkLabel<Row>(action: RowAction<Row>, selection: Selection<Row>, total: number): string | undefined {
   const allowed = selection.rows.filter((row) => allows(action, row));
@@ -123,6 +127,6 @@ export function pressOnSelection<Row>(
 ): boolean {
   const matching = actions.filter((action) => action.bulk && isKeyOf(action.key, event));
   const [action] = forMany(matching, selection, total);
-  if (action && (live.canAct || !action.changes)) action.bulk?.run(selection);
+  if (action && canRunBulk(action)) action.bulk?.run(selection);
   return matching.length > 0;
 }
