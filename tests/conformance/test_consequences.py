@@ -150,6 +150,51 @@ def test_waiting_parent(t):
     contains(ui.change("removeJob", id=early)["detail"], "waiting forever")
 
 
+@pytest.mark.parametrize("server", [ONCEOVER, BUNQUEUE])
+def test_a_selected_flow_is_removed_whole(t):
+    def add_chain():
+        first = t.server.add("q")
+        second = t.server.add("q", dependsOn=[first])
+        return [first, second, t.server.add("q", dependsOn=[first, second])]
+
+    def states(jobs):
+        return [t.server.state("q", job) for job in jobs]
+
+    # With this many queues, the search for waiting jobs is cached.
+    for number in range(25):
+        t.server.add(f"other-{number}")
+    everything = ["remove", "--all", "--state", "waiting", "--state", "waiting-children"]
+    chain, plain = add_chain(), t.server.add("q")
+    prompt = ask(t, *everything)
+    assert "skipped" not in prompt.preview and "still run" not in prompt.preview
+    same((prompt.confirm()[0], states([*chain, plain])), (0, [None] * 4))
+
+    # A parent that arrives during the prompt keeps its dependencies.
+    chain = add_chain()
+    prompt = ask(t, *everything)
+    t.server.add("q", dependsOn=[chain[2]])
+    prompt.confirm()
+    kept = ["waiting", "waiting-children", "waiting-children"]
+    same(states(chain), kept)
+
+
+@pytest.mark.parametrize("server", [ONCEOVER, BUNQUEUE])
+def test_removing_only_a_parent_names_the_work_that_still_runs(t):
+    failed = t.server.add_in_state("q", "failed")
+    child = t.server.add("q")
+    stuck, parent = [t.server.add("q", dependsOn=[job]) for job in (failed, child)]
+    for job, is_warned in ((stuck, False), (parent, True)):
+        prompt = ask(t, "remove", job)
+        same(("will still run" in prompt.preview, prompt.confirm()[0]), (is_warned, 0))
+    t.server.add("q", dependsOn=[child])
+    ui = local(t) if isinstance(t.server, Onceover) else t
+    if ui is t:
+        t.connect(allow_changes=True)
+    contains(ui.rpc("jobsPreview", action="remove", jobs=MATCHING | {"state": "waiting-children"})["note"], "will still run")
+    ui.change("bulkJobs", action="remove", jobs=MATCHING)
+    same(t.cli("jobs"), [])
+
+
 @pytest.mark.parametrize("server", [BULLMQ[0], BULL, ONCEOVER, BUNQUEUE])
 def test_clean_that_skips_every_job(t):
     job = t.server.add_in_state("q", "failed")

@@ -234,6 +234,14 @@ def test_copies_belong_to_one_server_and_database(t):
         assert rows(*erase, "--same-server") == [{"erased": 1}]
 
 
+@on("bunqueue")
+def test_a_dependency_keeps_its_place_when_its_parent_is_removed_too(t):
+    jobs = [t.server.add("q") for _ in range(3)]
+    t.server.add("q", dependsOn=[jobs[0]])
+    output = run(*in_queue(t, "remove", "--all", "--state", "waiting", "--state", "waiting-children", "--yes")).stderr
+    assert [row["id"] for row in undo(output, code=3)] == jobs
+
+
 @on("bullmq")
 def test_erasing_keeps_a_copy_that_is_saved_after_the_preview(t):
     def remove():

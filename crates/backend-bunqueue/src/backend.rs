@@ -295,6 +295,11 @@ impl Writer for BrokerBackend {
         Ok(Push::request_of_copy(copy, now))
     }
 
+    fn forget_links(&self) {
+        self.client.forget_awaited_jobs();
+        self.client.forget_result_readers();
+    }
+
     fn identity(&self) -> Arc<IdentityCheck> {
         self.client.identity()
     }

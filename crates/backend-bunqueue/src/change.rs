@@ -91,7 +91,13 @@ impl Client {
 
     pub async fn change_jobs(&self, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
         let mut outcomes = vec![None; jobs.len()];
-        let Err(error) = self.change_each(jobs, change, &mut outcomes).await else {
+        let result = self.change_each(jobs, change, &mut outcomes).await;
+        for (job, outcome) in jobs.iter().zip(&outcomes) {
+            if change == JobChange::Remove && *outcome == Some(Outcome::Applied) {
+                self.forget_parent(job);
+            }
+        }
+        let Err(error) = result else {
             return Ok(outcomes.into_iter().flatten().collect());
         };
         if outcomes.iter().all(Option::is_none) {

@@ -22,7 +22,7 @@ const SEARCH_MAX_AGE: Duration = Duration::from_secs(10);
 /// The IDs of the waiting parents that depend on each job.
 type Awaited = HashMap<String, Vec<String>>;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct ParentSearch {
     awaited: Awaited,
     /// The search stopped at its limit, or a list changed too fast to be read.
@@ -226,6 +226,24 @@ impl Client {
 
     pub(crate) fn forget_awaited_jobs(&self) {
         *self.links.awaited.lock() = None;
+    }
+
+    pub(crate) fn forget_result_readers(&self) {
+        *self.links.result_readers.lock() = None;
+    }
+
+    /// Takes a removed job out of the cached search, so that its dependencies can be removed next.
+    pub(crate) fn forget_parent(&self, parent: &Job) {
+        let mut slot = self.links.awaited.lock();
+        let Some((search, _)) = slot.as_mut() else { return };
+        for child in &parent.links.depends_on {
+            let awaited = &mut Arc::make_mut(search).awaited;
+            let Some(parents) = awaited.get_mut(child) else { continue };
+            parents.retain(|id| *id != parent.id);
+            if parents.is_empty() {
+                awaited.remove(child);
+            }
+        }
     }
 
     /// Returns the IDs that the waiting parents in all queues depend on.

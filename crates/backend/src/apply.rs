@@ -102,6 +102,7 @@ impl Guarded {
     /// Returns a plan's change if changes are allowed and the plan was made for this server.
     pub(crate) async fn open<C>(&self, plan: Plan<C>, capability: Capability) -> Result<C> {
         self.check_write(capability)?;
+        self.backend.forget_links();
         // A connection that was lost during the confirmation shows only when it is used.
         self.prepare_step(once_per_batch(format!("connection {:?}", plan.server), self.now())).await?;
         let (backend, reconnects) = self.plan_server();

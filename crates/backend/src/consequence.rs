@@ -13,6 +13,11 @@ pub enum Consequence {
     /// A removal leaves another job waiting for this one.
     #[strum(to_string = "Removing the job leaves the job that depends on it waiting forever.")]
     LeavesParentWaiting,
+    /// A removal leaves the jobs that this one waits for. Only a plan finds this, because it depends on the other targets.
+    #[strum(
+        to_string = "Removing the job does not remove its children or dependencies. Any that are unfinished will still run."
+    )]
+    LeavesDependencies,
     /// The search for the jobs that wait for this one was incomplete.
     #[strum(
         to_string = "Cannot check all dependencies, because the server's waiting parents are too many or change too fast. Any job with a removed job in its `dependsOn` will wait forever."
@@ -103,6 +108,7 @@ impl Consequence {
         !matches!(
             self,
             Consequence::EndsReplacing
+                | Consequence::LeavesDependencies
                 | Consequence::MayHaveSucceeded
                 | Consequence::MayExpire
                 | Consequence::UncheckedDependents
@@ -123,6 +129,7 @@ impl JobAction {
             Consequence::MayStillRun => self == JobAction::Change(JobChange::Requeue),
             Consequence::DeletesDeferredAdd
             | Consequence::LeavesParentWaiting
+            | Consequence::LeavesDependencies
             | Consequence::UncheckedDependents
             | Consequence::EndsSeries => self.is_removal(),
             Consequence::RunsTwice { .. }
@@ -154,6 +161,18 @@ pub enum Selection {
     Matching,
 }
 
+impl Selection {
+    /// Returns why a job with these consequences is skipped.
+    pub(crate) fn refusal(self, consequences: &[Consequence]) -> Option<Refusal> {
+        match self {
+            Selection::Named => None,
+            Selection::Matching => {
+                consequences.iter().find(|found| found.affects_other_work()).cloned().map(Refusal::NotNamed)
+            }
+        }
+    }
+}
+
 /// A selected job. `T` is whatever the caller needs in order to change it.
 pub struct Candidate<T> {
     pub job: T,
@@ -170,7 +189,7 @@ pub struct Target<T> {
     pub job: T,
     /// The consequences that the preview names. A job that has gained another one since then is skipped.
     pub consequences: Vec<Consequence>,
-    /// All targets of a lower level are changed first. A parent's level is above those of its children.
+    /// All targets of a lower level are changed first. A parent is retried after its children, and removed before them.
     pub level: u32,
 }
 
@@ -208,11 +227,7 @@ impl<T> Targets<T> {
                     consequences
                         .push(Consequence::RunsTwice { key: String::clone(key), other_job: String::clone(other) });
                 }
-                let unnamed = consequences
-                    .iter()
-                    .find(|found| found.affects_other_work())
-                    .filter(|_| selection == Selection::Matching);
-                if let Some(refusal) = refusal.or_else(|| unnamed.cloned().map(Refusal::NotNamed)) {
+                if let Some(refusal) = refusal.or_else(|| selection.refusal(&consequences)) {
                     selected.skipped.push((job, refusal));
                     continue;
                 }

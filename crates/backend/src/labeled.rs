@@ -284,6 +284,10 @@ impl Writer for Labeled {
         self.inner.request_of_copy(copy, now)
     }
 
+    fn forget_links(&self) {
+        self.inner.forget_links();
+    }
+
     fn identity(&self) -> Arc<IdentityCheck> {
         self.inner.identity()
     }

@@ -63,6 +63,7 @@ mod queue_health;
 mod queue_identity;
 pub mod record;
 mod refusal;
+mod removal_order;
 mod request;
 pub mod response_time;
 mod row_limit;

@@ -2,8 +2,8 @@
 
 use crate::saved::ListOrder;
 use crate::{
-    AddJob, Backend, Candidate, Cleanup, DeleteSchedule, Guarded, Instant, Intent, Job, JobAction, JobChange, JobState,
-    Key, PurgeQueue, QueueName, Refusal, Result, Selection, SetKeyTtl, Target, Targets,
+    AddJob, Backend, Candidate, Cleanup, DeleteSchedule, Guarded, Instant, Intent, Job, JobAction, JobChange, JobLinks,
+    JobState, Key, PurgeQueue, QueueName, Refusal, Result, Selection, SetKeyTtl, Target, Targets,
 };
 use std::collections::HashSet;
 use std::ops::Deref;
@@ -205,7 +205,21 @@ impl Guarded {
             for (job, links) in jobs.iter_mut().zip(&links) {
                 job.links.is_tied = links.tie().is_some();
             }
+        } else if action == JobAction::Change(JobChange::Remove)
+            && jobs.iter().any(|job| job.state == JobState::WaitingChildren)
+        {
+            return self.select_parents_first(selection, jobs, links).await;
         }
+        Ok(self.select_linked(action, selection, jobs, links))
+    }
+
+    pub(crate) fn select_linked(
+        &self,
+        action: JobAction,
+        selection: Selection,
+        jobs: Vec<Job>,
+        links: Vec<JobLinks>,
+    ) -> Targets<Job> {
         let capabilities = self.capabilities();
         let candidates = jobs.into_iter().zip(links).map(|(job, links)| Candidate {
             queue: job.queue.to_string(),
@@ -215,6 +229,6 @@ impl Guarded {
             links,
             job,
         });
-        Ok(Targets::select(action, selection, candidates.collect()))
+        Targets::select(action, selection, candidates.collect())
     }
 }

@@ -99,7 +99,7 @@ pub enum Refusal {
     #[error("The job is active and locked by a worker.")]
     Locked,
     #[error(
-        "The job belongs to a flow. Its parent would wait forever or run without it. Retry a failed job, or remove the whole flow: with Remove flow in the UI, or on a bunqueue connection by removing the parent first."
+        "The job belongs to a flow. Its parent would wait forever or run without it. If the job has failed, retry it. To remove the whole flow, use Remove flow in the UI. In a bunqueue queue, you can also remove the parent first."
     )]
     Awaited,
     #[error(
