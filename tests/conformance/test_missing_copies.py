@@ -1,9 +1,12 @@
 """A search that finds no copy says where the copies are, or that none remains."""
+import contextlib
+import sqlite3
 from types import SimpleNamespace
 
 import pytest
 
 from attach.servers import Program
+from conformance.drivers import TOKEN, BullMq, Bunqueue
 from conformance.test_saved_jobs import in_queue, on, rows, run, undo
 from kit.assertions import contains
 from kit.mcp import Mcp
@@ -43,5 +46,49 @@ def test_a_change_at_another_address_leads_to_the_activity_log(broker):
     output = run("remove", redis, "--queue", "q", "a", "--yes").stderr
     for text in explanations(broker, f"bunqueue://127.0.0.1:{broker.port}", "q", output.split()[-1]):
         contains(text, "another address or database", "`onceoverd activity`")
+        assert "--same-server" not in text
+    run("replay", f"bunqueue://127.0.0.1:{broker.port}", "--queue", "q", "--change", output.split()[-1], "--same-server", "--yes", code=3)
     contains(run("activity").stdout, redis)
     assert len(undo(output)) == len(rows("jobs", redis)) == 1
+
+
+@on("bullmq", "bunqueue")
+def test_copies_follow_a_moved_server_only_for_a_named_change(t):
+    jobs = [t.server.add("q", {"v": v}) for v in range(3)]
+    run(*in_queue(t, "remove", jobs[0], "--yes"))
+    change = run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr.split()[-1]
+    with contextlib.ExitStack() as stack:
+        successor = BullMq(stack, "bullmq6") if isinstance(t.server, BullMq) else Bunqueue(stack)
+        successor.add("q")
+        selection = [successor.address(), "--queue", "q", "--change", change]
+        contains(run("replay", *selection, "--yes", code=3).stderr, "another address", "pass `--same-server`")
+        assert rows("jobs", *selection, "--removed") == []
+        listing = ["jobs", *selection, "--removed", "--same-server"]
+        assert [(row["id"], row["saved"]["isSameServer"]) for row in rows(*listing)] == [(jobs[2], False), (jobs[1], False)]
+        run("replay", *selection, "--same-server", "--removed", jobs[0], "--yes", code=3)
+        back = rows("replay", *selection, "--same-server", "--removed", jobs[1], "--yes") + undo(run(*listing).stderr)
+        assert [successor.data("q", row["job"]) for row in back] == [{"v": 1}, {"v": 2}]
+        assert rows(*listing, "--erase", "--yes") == [{"erased": 2}]
+    assert [row["id"] for row in rows(*in_queue(t, "jobs", "--removed"))] == jobs[:1]
+
+
+@on("bullmq")
+def test_a_return_that_cannot_be_recorded_is_reported(t, broker):
+    job = t.server.add("q")
+    run(*in_queue(t, "remove", job, "--yes"))
+    with contextlib.closing(sqlite3.connect(broker.activity_env["ONCEOVER_SAVED_JOBS"])) as file:
+        file.execute("CREATE TRIGGER full BEFORE UPDATE ON jobs WHEN new.replayed_as IS NOT NULL BEGIN SELECT raise(FAIL, 'full'); END")
+    replay = in_queue(t, "replay", "--removed", job, "--yes")
+    contains(run(*replay).stderr, f"Job `{job}` is back, but that could not be recorded")
+    contains(run(*replay, code=3).stderr, "that add was not confirmed")
+
+
+@on("onceover")
+def test_a_link_is_advised_only_commands_that_it_can_run(t):
+    with Program(SimpleNamespace(url=f"redis://:{TOKEN}@127.0.0.1:{t.server.broker.port}")) as node:
+        node.ask("send", "bullmq6", "bull", "mail", options={"jobId": "a"})
+    link = f"{t.server.broker.url}/#token={t.server.broker.token}"
+    job = t.server.add("q")
+    contains(run("remove", link, "--queue", "q", job, "--yes").stderr, "(with the token in AUTH_TOKENS)")
+    run("remove", t.address, "--queue", "mail", "a", "--yes")
+    assert [row["id"] for row in undo(run("jobs", link, "--removed").stderr)] == [job]

@@ -53,6 +53,7 @@ def test_a_finished_job_does_not_hide_the_owner(t, state):
     done = run(*in_queue(t, *ADD, "--yes"))
     contains(done.stdout, f"{owner}` was deleted", "stored without `replace`")
     assert (saved(t), t.server.data("q", real_owner(t))) == ([(owner, {"v": "owner"})], {"v": "ours"})
+    contains(run(*in_queue(t, "replay", "--removed", owner), code=1).stderr, "comes back without its `replace` option")
     [back] = undo(done.stderr)
     assert (back["decision"], real_owner(t), t.server.data("q", back["job"])) == ("replaced", back["job"], {"v": "owner"})
     run(*in_queue(t, "release", "k", "--yes"))

@@ -58,6 +58,17 @@ def test_again_adds_only_the_jobs_that_a_broker_lacks(t):
 
 
 @on("onceover")
+def test_again_skips_a_job_that_the_add_log_saw_complete(t):
+    t.server.add("q", removeOnComplete=True)
+    output = remove_all(t)
+    [back] = undo(output)
+    t.server.take("q")
+    t.server.complete("q", back["job"])
+    assert t.server.state("q", back["job"]) is None
+    assert undo(output.rstrip() + " --again", code=3) == []
+
+
+@on("onceover")
 def test_an_undo_skips_a_job_whose_removal_a_broker_has_lost(t):
     kept, removed = (t.server.add("q", {"v": v}) for v in range(2))
 

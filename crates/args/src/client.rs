@@ -52,6 +52,8 @@ pub struct Request {
     pub address_hint: Option<&'static str>,
     /// Whether ADDRESS was omitted, so that the command goes to the local broker.
     pub is_default_address: bool,
+    /// Whether the only positional argument, which is therefore not ADDRESS, is the URL of a server.
+    pub has_address_as_operand: bool,
     pub no_save: bool,
     pub operation: Operation,
 }

@@ -33,6 +33,7 @@ pub struct JobsOptions {
     pub removed: bool,
     /// Lists only the saved jobs that this change removed.
     pub change: Option<String>,
+    pub same_server: bool,
     pub json: bool,
 }
 
@@ -84,8 +85,8 @@ pub(crate) struct JobsArgs {
     /// With --erase, do not prompt for confirmation
     #[arg(long, requires = "erase")]
     yes: bool,
-    /// With --erase and --yes, erase copies although the server has restarted or cannot be identified
-    #[arg(long, requires = "erase")]
+    /// With --erase and --yes, erase copies although the server has restarted or cannot be identified. With --change, also select copies from the server's former address
+    #[arg(long, requires = "removed")]
     same_server: bool,
     /// Show one job with its payload, runs, errors and logs. Requires --queue
     #[arg(long, requires = "queue")]
@@ -240,6 +241,9 @@ impl JobsArgs {
                 ..SavedOptions::default()
             }));
         }
+        if self.same_server && self.change.is_none() {
+            return Err("--same-server needs --change or --erase.".into());
+        }
         if let (Some(queue), Some(id)) = (&self.queue, &self.id) {
             return Ok(Operation::Job { queue: queue.clone(), id: id.clone(), removed: self.removed, json });
         }
@@ -253,6 +257,7 @@ impl JobsArgs {
             limit,
             removed: self.removed,
             change: self.change.clone(),
+            same_server: self.same_server,
             json,
         }))
     }

@@ -3,7 +3,7 @@
 use crate::client::{ChangeArgs, Operation, Request};
 use crate::server::with_default_password;
 use crate::{Env, Result, environment};
-use clap::Args;
+use clap::{ArgGroup, Args};
 use onceover_broker::common::config::{PORT_DEFAULT, parse_port};
 use onceover_connect::ServerUrl;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -34,6 +34,7 @@ pub struct LocalReplayOptions {
 }
 
 #[derive(Args)]
+#[command(group = ArgGroup::new("saved").multiple(true))]
 pub(crate) struct SavedArgs {
     /// Bring back the removed job with this ID. `onceoverd jobs --removed` lists them
     #[arg(long, value_name = "ID", group = "saved", conflicts_with_all = ["id", "add", "data", "not_run"])]
@@ -44,7 +45,7 @@ pub(crate) struct SavedArgs {
     /// Bring a job back a second time, or the missing jobs of a change
     #[arg(long, requires = "saved", conflicts_with_all = ["id", "add", "not_run", "local"])]
     again: bool,
-    /// With --yes, bring jobs back although the server has restarted or cannot be identified
+    /// With --yes, bring jobs back although the server has restarted or cannot be identified. With --change, also if its address has changed
     #[arg(long, requires = "saved", conflicts_with_all = ["id", "add", "not_run", "local"])]
     same_server: bool,
     /// Send the job to the local broker instead, and change nothing at ADDRESS

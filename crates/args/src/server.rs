@@ -70,13 +70,22 @@ pub(crate) struct ServerArgs {
     no_save: bool,
     #[command(flatten)]
     tls: TlsArgs,
+    #[arg(skip)]
+    has_address_as_operand: bool,
 }
 
 impl ServerArgs {
     /// Returns the operand of `[ADDRESS] OPERAND`. A single positional argument is the operand, unless it is a URL with a password,
     /// because messages repeat keys, IDs and queue names.
     pub fn take_operand(&mut self, second: Option<String>) -> Option<String> {
-        second.or_else(|| self.address.take_if(|word| !has_secret(word)))
+        if second.is_some() {
+            return second;
+        }
+        let word = self.address.take_if(|word| !has_secret(word))?;
+        // The URL of a web page is a common key.
+        self.has_address_as_operand =
+            word.contains("://") && !word.starts_with("http") && ServerUrl::parse(&word).is_ok();
+        Some(word)
     }
 
     pub fn request(&self, operation: Operation, env: Env) -> Result<Request> {
@@ -87,6 +96,7 @@ impl ServerArgs {
             no_save: self.no_save,
             address_hint,
             is_default_address: self.address.is_none(),
+            has_address_as_operand: self.has_address_as_operand,
             operation,
         })
     }

@@ -68,6 +68,14 @@ impl OriginalAdd {
 }
 
 impl Guarded {
+    /// Returns whether the job of a request would be stored without its `replace` option, as on bunqueue with PostgreSQL.
+    pub async fn drops_replace(&self, request: &AddRequest) -> Result<bool> {
+        if !request.job.replace || self.system() != crate::System::Bunqueue {
+            return Ok(false);
+        }
+        Ok(!self.read(self.backend.keeps_former_owner()).await?)
+    }
+
     /// Plans to send `base` with these edits. Fails if the server is known to reject the add.
     pub fn plan_request<'a>(
         &'a self,

@@ -88,7 +88,7 @@ pub async fn list(
     archive: &Arc<Archive>,
     options: JobsOptions,
 ) -> Result<u8, Error> {
-    let JobsOptions { queue, states, search, change, limit, removed, json } = options;
+    let JobsOptions { queue, states, search, change, limit, removed, json, .. } = options;
     let matcher = JobMatcher::new(backend, &search).await?;
     let query = JobsQuery { states: states.clone(), removed, ..JobsQuery::default() };
     let mut pages = matcher.list_any(backend, archive, queue.as_deref(), query, change.clone()).await?;
@@ -122,9 +122,12 @@ pub async fn list(
         let time = if removed { "REMOVED" } else { "ADDED" };
         terminal::print_table(["ID", "QUEUE", "NAME", "STATE", time, "ERROR OR PAYLOAD"], rows);
     }
-    if !json && let Some(command) = removals.undo_command(archive, address)? {
+    if !json && let Some(command) = removals.undo_command(backend, archive, address).await? {
+        let secret = crate::saved::secret_note(address);
+        let one_job =
+            if archive.assumes_same_server() { "add --removed ID" } else { "pass --removed ID instead of --change" };
         note(format!(
-            "To bring back the jobs of the latest listed removal that can be undone:\n  {command}\nFor one job, pass --removed ID instead of --change. `onceoverd activity` lists the other changes."
+            "To bring back the jobs of the latest listed removal that can be undone{secret}:\n  {command}\nFor one job, {one_job}. `onceoverd activity` lists the other changes."
         ));
     }
     if has_gone {
@@ -143,7 +146,8 @@ pub async fn list(
             note("Removed jobs match. To list them, add --removed.");
         }
     } else if found > limit {
-        note(format!("More than {limit} jobs match. Raise --limit to see more, or narrow the search with --find."));
+        let matches = if limit == 1 { "job matches" } else { "jobs match" };
+        note(format!("More than {limit} {matches}. Raise --limit to see more, or narrow the search with --find."));
     }
     Ok(pages.finish())
 }

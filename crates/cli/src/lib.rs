@@ -33,6 +33,8 @@ use onceover_actions::saved::server_key;
 use onceover_activity::Source;
 use onceover_activity::saved::{Archive, SavedJobs};
 use onceover_args::client::{Operation, Request, RuleAction};
+use onceover_args::jobs::JobsOptions;
+use onceover_args::saved::SavedOptions;
 use onceover_backend::saved::with_store;
 use onceover_backend::{Backend, Error, ErrorKind};
 use onceover_connect::{AllQueues, ServerUrl};
@@ -48,6 +50,8 @@ const CHANGED: u8 = 3;
 
 const NO_QUEUES: &str =
     "The broker has no queues. For queues on a Redis server, pass its address, such as redis://127.0.0.1:6379.";
+const ADDRESS_AS_OPERAND: &str = "The command goes to the local broker, because a single argument is the job ID, key or queue, even if \
+    it looks like an address. To use that server, add the missing argument after its address.";
 
 /// Runs a command and returns its exit code.
 #[must_use]
@@ -112,7 +116,16 @@ async fn open_quietly(address: &ServerUrl, hint: Option<&str>) -> Result<AllQueu
 }
 
 async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<Archive>) -> Result<u8, Error> {
-    let Request { address, address_hint, no_save, is_default_address, operation } = request;
+    let Request { address, address_hint, no_save, is_default_address, has_address_as_operand, operation } = request;
+    if has_address_as_operand {
+        terminal::warn(ADDRESS_AS_OPERAND);
+    }
+    if let Operation::Jobs(JobsOptions { change: Some(change), same_server: true, .. })
+    | Operation::BringBack(SavedOptions { change: Some(change), same_server: true, .. })
+    | Operation::EraseSaved(SavedOptions { change: Some(change), same_server: true, .. }) = &operation
+    {
+        archive.assume_same_server(change);
+    }
     let reads_default_broker = is_default_address && recorder.is_none();
     let connect = async || {
         let backend = open(&address, address_hint).await?;
@@ -179,6 +192,12 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<A
         }
         Operation::Mcp { allow_changes } => mcp::serve(address.clone(), address_hint, allow_changes, no_save).await,
     }
+}
+
+/// Returns the name of the secret that printed commands omit, and the environment variable that supplies it.
+fn omitted_secret(address: &ServerUrl) -> Option<(&'static str, &'static str)> {
+    let names = if address.is_broker() { ("token", "AUTH_TOKENS") } else { ("password", "REDISCLI_AUTH") };
+    address.has_secret().then_some(names)
 }
 
 /// Describes how far a list has been read, for the progress line.

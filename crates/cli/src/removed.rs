@@ -143,16 +143,27 @@ impl ListedRemovals {
         }
     }
 
-    /// Returns the command that undoes the latest of the removals that can be undone.
-    pub fn undo_command(&self, archive: &Archive, address: &ServerUrl) -> Result<Option<String>, Error> {
+    /// Returns the command that undoes the latest of the removals that can be undone at this address.
+    pub async fn undo_command(
+        &self,
+        server: &AllQueues,
+        archive: &Archive,
+        address: &ServerUrl,
+    ) -> Result<Option<String>, Error> {
         let mut checked = HashSet::new();
         for (_, change, queue) in self.0.iter().rev() {
             if !checked.insert((change, queue)) {
                 continue;
             }
             let selection = Selection { change: Some(change.clone()), ..saved::select(archive, Some(queue))? };
-            if archive.last_undoable_change(&selection).map_err(storage)?.is_some() {
-                return Ok(shell::flags_only("replay", &address.arguments(), &[("queue", queue), ("change", change)]));
+            let Some(saved) = selection.queues.first() else { continue };
+            if archive.last_undoable_change(&selection).map_err(storage)?.is_some()
+                && server.backend(saved::system_of(&saved.name)).await.is_ok()
+            {
+                let command =
+                    shell::flags_only("replay", &address.arguments(), &[("queue", queue), ("change", change)]);
+                let flag = if archive.assumes_same_server() { " --same-server" } else { "" };
+                return Ok(command.map(|command| command + flag));
             }
         }
         Ok(None)

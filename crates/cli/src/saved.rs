@@ -70,13 +70,21 @@ pub fn print_receipt(archive: &Archive, address: &ServerUrl) {
     };
     let jobs = plural(receipt.saved, "job");
     let pronoun = if receipt.saved == 1 { "it" } else { "them" };
+    let secret = secret_note(address);
     if can_return && let Some(tied) = text::tied_note(archive) {
-        note(format!("Saved a copy of {jobs}. {tied} To bring back the rest:\n  {command}"));
+        note(format!("Saved a copy of {jobs}. {tied} To bring back the rest{secret}:\n  {command}"));
     } else if can_return {
-        note(format!("Saved a copy of {jobs}. To bring {pronoun} back:\n  {command}"));
+        note(format!("Saved a copy of {jobs}. To bring {pronoun} back{secret}:\n  {command}"));
     } else {
-        note(format!("Saved a copy of {jobs}. To read {pronoun}:\n  {command} --removed --json"));
+        note(format!("Saved a copy of {jobs}. To read {pronoun}{secret}:\n  {command} --removed --json"));
     }
+}
+
+/// Says how to give a printed command the secret that it omits.
+pub fn secret_note(address: &ServerUrl) -> String {
+    crate::omitted_secret(address)
+        .map(|(secret, variable)| format!(" (with the {secret} in {variable})"))
+        .unwrap_or_default()
 }
 
 /// Returns the lines of a preview, without its warnings.

@@ -73,9 +73,9 @@ pub async fn run(server: &AllQueues, address: &ServerUrl, options: &WhyOptions) 
             terminal::print(Text::styled(style, line));
         }
     }
-    if address.has_secret() && answers.iter().any(has_command) {
-        let (secret, variable) =
-            if address.is_broker() { ("token", "AUTH_TOKENS") } else { ("password", "REDISCLI_AUTH") };
+    if let Some((secret, variable)) = crate::omitted_secret(address)
+        && answers.iter().any(has_command)
+    {
         terminal::note(format!("\nThe commands above do not contain the {secret}. They read it from {variable}."));
     }
     Ok(0)

@@ -30,6 +30,7 @@ const MAY_BE_OLDER: &str =
     "If another client edited the job or reused its ID during the removal, the copy has the earlier version.";
 const OTHER_REPLAY: &str =
     "has replayed the job's add, with a name or payload that differs from the copy. It may already have done the work.";
+const DROPS_REPLACE: &str = "The server uses PostgreSQL, so the job comes back without its `replace` option.";
 const NEW_NODE: &str = "Redis may have had a failover since the removal.";
 const MAY_BE_ROLLED_BACK: &str =
     "If the server has lost recent writes, the job may have returned to its queue, and its work may run twice.";
@@ -242,6 +243,9 @@ impl BringBack {
         }
         if can_be_duplicate {
             self.warnings.add(KEY_WAS_FREE, saved, KEY_WAS_FREE);
+        }
+        if backend.drops_replace(&request).await? {
+            self.warnings.add(DROPS_REPLACE, saved, DROPS_REPLACE);
         }
         let expiry = adds::expires_while_delayed(backend, &request).then_some(adds::EXPIRES_WHILE_DELAYED);
         for warning in expiry.into_iter().chain(adds::repeat_warning(&request)) {
@@ -456,7 +460,15 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
         Some(key) if report.is_deferred => deferred_id(key),
         _ => report.result.job.clone(),
     });
-    // After an error here, the copy says that its add was not confirmed.
-    let _ = copies.archive.finish_claim(&saved, created.as_deref());
-    Ok((saved.copy.job, sent?))
+    let is_recorded = copies.archive.finish_claim(&saved, created.as_deref()).is_ok();
+    let mut report = sent?;
+    if !is_recorded {
+        let job = code(&saved.copy.job.id);
+        let note = format!(
+            "Job {job} is back, but that could not be recorded. Its copy will say that the add was not confirmed."
+        );
+        report.message += &format!(" {note}");
+        report.result.notes.push(note);
+    }
+    Ok((saved.copy.job, report))
 }

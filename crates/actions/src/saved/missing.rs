@@ -11,6 +11,7 @@ const NO_CHANGE: &str = "The change has no saved copies. If its ID is correct an
     days, or the change saved none.";
 const OTHER_SERVER: &str = "The change's copies belong to another address or database. To find it, run `onceoverd activity` without an \
     address.";
+const MAY_HAVE_MOVED: &str = "If that server has moved here, or shares its database with this one, pass `--same-server` to `onceoverd replay` or `jobs`.";
 
 /// Returns `None` if the selection has a copy.
 pub fn explain_missing(archive: &Archive, selection: &Selection) -> Result<Option<String>> {
@@ -23,6 +24,9 @@ pub fn explain_missing(archive: &Archive, selection: &Selection) -> Result<Optio
     if let Some(saved) = archive.page(&in_any_queue, i64::MAX).map_err(storage)?.first() {
         let queue = code(&saved.copy.job.queue.short());
         return Ok(Some(format!("No saved jobs were found in this queue. The change removed jobs from {queue}.")));
+    }
+    if !archive.moved_queues(change).map_err(storage)?.is_empty() {
+        return Ok(Some(format!("{OTHER_SERVER} {MAY_HAVE_MOVED}")));
     }
     let text = if archive.has_change(change).map_err(storage)? { OTHER_SERVER } else { NO_CHANGE };
     Ok(Some(text.to_owned()))

@@ -55,7 +55,12 @@ pub struct Copies {
 
 impl Copies {
     fn backend(&self, queue: &QueueName) -> Result<&Guarded> {
-        let unreachable = || Error::new(ErrorKind::Forbidden, format!("This connection cannot reach queue {queue}."));
+        let unreachable = || {
+            Error::new(
+                ErrorKind::Forbidden,
+                format!("This connection cannot reach queue {queue}. Use the address with which you removed the jobs."),
+            )
+        };
         self.backends.get(&system_of(queue)).ok_or_else(unreachable)
     }
 

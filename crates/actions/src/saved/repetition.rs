@@ -16,7 +16,7 @@ enum Kind {
     Original,
     /// See [`Presence::Ambiguous`].
     Ambiguous,
-    /// See [`Presence::BroughtBack`].
+    /// See [`Presence::BroughtBack`]. Also if a broker's add log shows that the new job has completed.
     BroughtBack,
     /// The job was brought back, but was not found. Usually it has run.
     Missing,
@@ -46,7 +46,9 @@ impl Repetition {
             (Some(Presence::Ambiguous), None) if request.job.id.is_none() => (Kind::Ambiguous, AMBIGUOUS.to_owned()),
             (_, None) => return None,
             (Some(Presence::BroughtBack), Some(reason)) => (Kind::BroughtBack, reason),
-            (None, Some(reason)) if saved.replayed_as.is_some() && !saved.was_deferred() => (Kind::Missing, reason),
+            (None, Some(reason)) if saved.replayed_as.is_some() && !saved.was_deferred() => {
+                (if logged_replay.is_some() { Kind::BroughtBack } else { Kind::Missing }, reason)
+            }
             (_, Some(reason)) if saved.replayed_as.is_some() || logged_replay.is_some() => (Kind::Replayed, reason),
             (_, Some(reason)) => (Kind::Sent, reason),
         };

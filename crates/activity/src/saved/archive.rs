@@ -34,6 +34,8 @@ const AMEND: &str = "UPDATE jobs SET queue = ?, state = ?, tie = ?, attempts = ?
 pub struct Archive {
     pub(super) store: SavedJobs,
     pub(super) server: OnceLock<ServerKey>,
+    /// See [`Archive::assume_same_server`].
+    pub(super) moved_change: OnceLock<String>,
     /// The ID that all copies of this request get.
     pub change: String,
     sequence: AtomicI64,
@@ -86,6 +88,7 @@ impl Archive {
         Arc::new(Archive {
             store: store.reopened(),
             server: OnceLock::new(),
+            moved_change: OnceLock::new(),
             change: format!("c{:011x}", RandomState::new().hash_one(std::process::id()) >> 20),
             sequence: AtomicI64::new(1),
             has_ties: AtomicBool::new(false),
@@ -97,6 +100,16 @@ impl Archive {
     /// Names the server once it has responded. Further calls have no effect.
     pub fn set_server(&self, server: ServerKey) {
         self.server.get_or_init(|| server);
+    }
+
+    /// Records the user's word that a change was made on this server, although it had another address and identity then.
+    /// Every selection must then name that change.
+    pub fn assume_same_server(&self, change: &str) {
+        self.moved_change.get_or_init(|| change.to_owned());
+    }
+
+    pub fn assumes_same_server(&self) -> bool {
+        self.moved_change.get().is_some()
     }
 
     pub fn receipt(&self) -> Receipt {

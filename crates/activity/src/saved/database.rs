@@ -144,7 +144,7 @@ impl SavedJobs {
             let place = path.as_ref().map_or_else(|| "memory".to_owned(), |path| path.display().to_string());
             let mut message = format!("Cannot use the saved jobs in {place}: {error}.");
             if path.as_deref().and_then(free_disk_bytes).is_some_and(|free| free < MEBIBYTE) {
-                message += " The disk is full. Free some space, or delete that file to erase all copies.";
+                message += " The disk is full. Free some space. Deleting that file also frees space, but all copies are then lost.";
             }
             message
         };
@@ -171,7 +171,14 @@ impl SavedJobs {
             && let Some(free) = disk_room(path, used.unsigned_abs())
             && free < room
         {
-            return Ok((free, format!("The disk that has {} is too full.", path.display())));
+            return Ok((
+                free,
+                format!(
+                    "The disk that has {} is too full, because copies leave {} free. Free some space, or set {VARIABLE} to a file on another disk.",
+                    path.display(),
+                    format_bytes(DISK_RESERVE_BYTES)
+                ),
+            ));
         }
         Ok((
             room,

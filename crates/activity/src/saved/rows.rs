@@ -6,7 +6,7 @@ use super::{Archive, ServerKey};
 use onceover_backend::budget::{CALL_TIMEOUT, ROUND_TRIP_BYTES};
 use onceover_backend::saved::{CopyFacts, CopyMatch, JobCopy, deferred_id};
 use onceover_backend::{Content, Job, JobState, QueueName, hash_of};
-use rusqlite::{OptionalExtension, Row, TransactionBehavior};
+use rusqlite::{OptionalExtension, Params, Row, TransactionBehavior};
 use std::collections::{HashMap, HashSet};
 use std::sync::atomic::Ordering;
 
@@ -160,23 +160,57 @@ impl Selection {
 
 impl Archive {
     pub fn queues(&self) -> Result<Vec<SavedQueue>, String> {
-        self.queues_of(self.server.get().ok_or("The server has not responded.")?)
+        let mut queues = self.queues_of(self.server()?)?;
+        if let Some(change) = self.moved_change.get() {
+            queues.extend(self.moved_queues(change)?);
+        }
+        Ok(queues)
+    }
+
+    fn server(&self) -> Result<&ServerKey, String> {
+        self.server.get().ok_or_else(|| "The server has not responded.".to_owned())
     }
 
     pub fn queues_of(&self, server: &ServerKey) -> Result<Vec<SavedQueue>, String> {
+        let mut queues = Vec::new();
+        for (saved, queue) in self.read_queues("", [])? {
+            if let Some(is_verified) = server.compare(&saved) {
+                let is_same_address = saved.address == server.address;
+                let has_new_node = is_verified && server.has_new_node(&saved);
+                queues.push(SavedQueue { is_verified, is_same_address, has_new_node, ..queue });
+            }
+        }
+        Ok(queues)
+    }
+
+    /// Returns the queues that [`Archive::assume_same_server`] would add.
+    pub fn moved_queues(&self, change: &str) -> Result<Vec<SavedQueue>, String> {
+        let server = self.server()?;
+        let queues = self.read_queues("WHERE number IN (SELECT queue FROM jobs WHERE change = ?)", [change])?;
+        Ok(queues.into_iter().filter(|(saved, _)| server.could_succeed(saved)).map(|(_, queue)| queue).collect())
+    }
+
+    /// Returns each queue as unverified, with its server.
+    fn read_queues(&self, filter: &str, values: impl Params) -> Result<Vec<(ServerKey, SavedQueue)>, String> {
         self.store.read(|connection| {
-            let mut statement = connection.prepare("SELECT number, address, db, ids, prefix, name FROM queues")?;
-            let mut rows = statement.query([])?;
+            let mut statement =
+                connection.prepare(&format!("SELECT number, address, db, ids, prefix, name FROM queues {filter}"))?;
+            let mut rows = statement.query(values)?;
             let mut queues = Vec::new();
             while let Some(row) = rows.next()? {
                 let ids = row.get::<_, String>(3)?.split_whitespace().map(str::to_owned).collect();
-                let saved = ServerKey { address: row.get(1)?, database: row.get(2)?, ids };
-                if let Some(is_verified) = server.compare(&saved) {
-                    let is_same_address = saved.address == server.address;
-                    let name = QueueName { prefix: row.get(4)?, name: row.get(5)? };
-                    let has_new_node = is_verified && server.has_new_node(&saved);
-                    queues.push(SavedQueue { number: row.get(0)?, name, is_verified, is_same_address, has_new_node });
-                }
+                let server = ServerKey { address: row.get(1)?, database: row.get(2)?, ids };
+                let name = QueueName { prefix: row.get(4)?, name: row.get(5)? };
+                queues.push((
+                    server,
+                    SavedQueue {
+                        number: row.get(0)?,
+                        name,
+                        is_verified: false,
+                        is_same_address: false,
+                        has_new_node: false,
+                    },
+                ));
             }
             Ok(queues)
         })

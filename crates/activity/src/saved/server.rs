@@ -31,6 +31,18 @@ impl ServerKey {
         (is_same_address || !shared.is_empty()).then_some(false)
     }
 
+    /// Returns whether this server could have taken over the data of `saved`, which nothing else links it to.
+    pub(crate) fn could_succeed(&self, saved: &ServerKey) -> bool {
+        self.compare(saved).is_none()
+            && self.database == saved.database
+            && self.is_redis() == saved.is_redis()
+            && self.start_time().is_some() == saved.start_time().is_some()
+    }
+
+    fn is_redis(&self) -> bool {
+        self.address.starts_with("redis://")
+    }
+
     /// Returns whether a Sentinel or cluster reports a server that it did not have when `saved` was recorded, as after a failover.
     pub(crate) fn has_new_node(&self, saved: &ServerKey) -> bool {
         // Other addresses can report other kinds of IDs, and an upgraded broker starts to report its location.

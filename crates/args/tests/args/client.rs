@@ -126,6 +126,7 @@ fn each_command_reads_its_own_flags() {
     let jobs = JobsOptions {
         removed: false,
         change: None,
+        same_server: false,
         queue: None,
         states: vec![JobState::Failed],
         search: search("no stock"),
@@ -191,6 +192,19 @@ fn a_queue_given_as_an_argument_points_to_the_flag() {
     for command in ["why", "release", "retry"] {
         let error = usage_error(parse(split(&format!("{command} localhost orders 42")), &env(&[])));
         assert!(error.contains("Pass the queue with --queue"), "{error}");
+    }
+}
+
+#[test]
+fn a_server_url_as_the_only_argument_is_noticed() {
+    for (line, expected) in [
+        ("remove redis://db --queue q", true),
+        ("release bunqueue://db:6789 --queue q", true),
+        ("release https://example.com/page --queue q", false),
+        ("release user:42 --queue q", false),
+        ("remove redis://db --queue q 7", false),
+    ] {
+        assert_eq!(request(line, &[]).has_address_as_operand, expected, "{line}");
     }
 }
 

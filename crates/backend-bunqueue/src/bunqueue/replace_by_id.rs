@@ -10,7 +10,7 @@ use onceover_backend::saved::LateCopy;
 use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind, Job, JobState};
 use serde_json::json;
 
-const OPTION_NOT_STORED: &str = "The server uses PostgreSQL, so the new job is stored without `replace`.";
+const OPTION_NOT_STORED: &str = "The server uses PostgreSQL, so a job that Onceover adds is stored without `replace`.";
 
 enum PlainAdd {
     Created(String, Option<Box<LateCopy>>),

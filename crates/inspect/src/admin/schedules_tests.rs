@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::testing::TestBroker;
-use onceover_engine::api::command::SaveSchedule;
+use onceover_engine::api::command::{Command, SaveSchedule, ScheduleCommand};
 use onceover_engine::model::job_spec::{JobSpec, RareOptions};
 use onceover_engine::model::schedule::ScheduleSpec;
 use onceover_engine::time::Millis;
