@@ -103,6 +103,18 @@ def test_the_palette_acts_on_a_selection_and_an_invalid_filter_selects_nothing(k
     expect(keys.at("keys.filter.problem")).to_have_count(0)
 
 
+def test_opening_a_row_keeps_the_selection_and_the_scroll_position(page):
+    assert page.wire.call("PUSHB", queue="mail", jobs=[{"data": {}, "uniqueKey": f"k{n}"} for n in range(40)])["ok"]
+    page.show("jobs")
+    page.at("jobs.row", index=0).click(modifiers=["Control"])
+    press(page, "End")
+    last = page.at("jobs.row", index=39)
+    last.click()
+    expect(page.at("jobs.drawer")).to_be_visible()
+    expect(page.at("jobs.bulk")).to_contain_text("1 selected")
+    expect(last).to_be_in_viewport()
+
+
 def test_rows_of_the_previous_filter_cannot_stay_selected(keys):
     with requests_held(keys.page, "keys"):
         keys.at("keys.filter").fill("user:2")

@@ -124,6 +124,8 @@
   const chip = $derived(params[chipParam] ?? '');
   const sort = $derived(params.sort ?? p.sortDefault);
   const reverse = $derived(params.rev === '1');
+  // The prop itself would count as changed whenever any parameter of the address changes.
+  const question = $derived(p.question);
   const open = $derived(params.open ?? '');
   const page = $derived(p.pager.last);
   const narrowed = $derived((p.narrowing ?? []).some((name) => (params[name] ?? '') !== ''));
@@ -139,7 +141,7 @@
   const held = $derived(hold === 'choosing' || (hold === 'pointing' && !p.reasonOf));
 
   $effect(() => {
-    void [filter, chip, sort, reverse, p.question];
+    void [filter, chip, sort, reverse, question];
     untrack(() => {
       newer = 0;
       anew = true;
