@@ -36,7 +36,7 @@ pub struct LocalReplayOptions {
 #[derive(Args)]
 #[command(group = ArgGroup::new("saved").multiple(true))]
 pub(crate) struct SavedArgs {
-    /// Bring back the removed job with this ID. `onceoverd jobs --removed` lists them
+    /// Bring back the removed job with this ID. To list them, pass --removed to `onceoverd jobs`
     #[arg(long, value_name = "ID", group = "saved", conflicts_with_all = ["id", "add", "data", "not_run"])]
     removed: Option<String>,
     /// Bring back all jobs that this change removed. `onceoverd activity` shows its ID

@@ -33,8 +33,6 @@ use onceover_actions::saved::server_key;
 use onceover_activity::Source;
 use onceover_activity::saved::{Archive, SavedJobs};
 use onceover_args::client::{Operation, Request, RuleAction};
-use onceover_args::jobs::JobsOptions;
-use onceover_args::saved::SavedOptions;
 use onceover_backend::saved::with_store;
 use onceover_backend::{Backend, Error, ErrorKind};
 use onceover_connect::{AllQueues, ServerUrl};
@@ -75,6 +73,12 @@ pub fn run(request: Request) -> u8 {
 async fn execute(request: Request) -> Result<u8, Error> {
     let saved_jobs = SavedJobs::from_env().turned_off(request.no_save || saved::is_turned_off(&request.address));
     let archive = Archive::new(&saved_jobs);
+    if request.has_address_as_operand {
+        terminal::warn(ADDRESS_AS_OPERAND);
+    }
+    if let Some(change) = saved::moved_change(&request.operation) {
+        archive.assume_same_server(change);
+    }
     let Some(change) = recorder::describe(&request.operation) else { return dispatch(request, None, &archive).await };
     saved_jobs.limit_warning().inspect(|warning| terminal::warn(warning));
     let address = request.address.clone();
@@ -116,16 +120,7 @@ async fn open_quietly(address: &ServerUrl, hint: Option<&str>) -> Result<AllQueu
 }
 
 async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<Archive>) -> Result<u8, Error> {
-    let Request { address, address_hint, no_save, is_default_address, has_address_as_operand, operation } = request;
-    if has_address_as_operand {
-        terminal::warn(ADDRESS_AS_OPERAND);
-    }
-    if let Operation::Jobs(JobsOptions { change: Some(change), same_server: true, .. })
-    | Operation::BringBack(SavedOptions { change: Some(change), same_server: true, .. })
-    | Operation::EraseSaved(SavedOptions { change: Some(change), same_server: true, .. }) = &operation
-    {
-        archive.assume_same_server(change);
-    }
+    let Request { address, address_hint, no_save, is_default_address, operation, .. } = request;
     let reads_default_broker = is_default_address && recorder.is_none();
     let connect = async || {
         let backend = open(&address, address_hint).await?;

@@ -7,6 +7,7 @@ use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, remove
 use onceover_actions::adds::{self, AddReport};
 use onceover_actions::saved::{self, BringBack, Erasure, LocalReplay, storage, text};
 use onceover_activity::saved::{Archive, SavedJobs, Selection};
+use onceover_args::client::Operation;
 use onceover_args::saved::{LocalReplayOptions, SavedOptions};
 use onceover_backend::{Backend, Deletions, Error, ErrorKind, Guarded, Job, System};
 use onceover_broker::common::config::default_data_folder;
@@ -32,6 +33,17 @@ pub fn is_turned_off(address: &ServerUrl) -> bool {
         let url = ServerUrl::parse(saved["address"].as_str().unwrap_or_default());
         saved["savesJobs"] == false && url.is_ok_and(|url| url.is_same_server(address))
     })
+}
+
+/// Returns the change that the user has selected with `--same-server`.
+pub fn moved_change(operation: &Operation) -> Option<&str> {
+    match operation {
+        Operation::Jobs(options) if options.same_server => options.change.as_deref(),
+        Operation::BringBack(options) | Operation::EraseSaved(options) if options.same_server => {
+            options.change.as_deref()
+        }
+        _ => None,
+    }
 }
 
 /// Prints what a plan will save.

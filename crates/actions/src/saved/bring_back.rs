@@ -244,13 +244,7 @@ impl BringBack {
         if can_be_duplicate {
             self.warnings.add(KEY_WAS_FREE, saved, KEY_WAS_FREE);
         }
-        if backend.drops_replace(&request).await? {
-            self.warnings.add(DROPS_REPLACE, saved, DROPS_REPLACE);
-        }
-        let expiry = adds::expires_while_delayed(backend, &request).then_some(adds::EXPIRES_WHILE_DELAYED);
-        for warning in expiry.into_iter().chain(adds::repeat_warning(&request)) {
-            self.warnings.add(warning, saved, warning);
-        }
+        self.record_option_warnings(backend, saved, &request).await?;
         if let Some(repetition) = repetition {
             self.warnings.add(repetition.name(), saved, repetition.reason + " Its work may run twice.");
         } else if let Some(seq) = step.logged_replay {
@@ -262,6 +256,23 @@ impl BringBack {
         }
         self.queues.insert(job.queue.clone());
         self.steps.push(step);
+        Ok(())
+    }
+
+    async fn record_option_warnings(
+        &mut self,
+        backend: &Guarded,
+        saved: &SavedJob,
+        request: &AddRequest,
+    ) -> Result<()> {
+        let warnings = [
+            backend.drops_replace(request).await?.then_some(DROPS_REPLACE),
+            adds::expires_while_delayed(backend, request).then_some(adds::EXPIRES_WHILE_DELAYED),
+            adds::repeat_warning(request),
+        ];
+        for warning in warnings.into_iter().flatten() {
+            self.warnings.add(warning, saved, warning);
+        }
         Ok(())
     }
 
