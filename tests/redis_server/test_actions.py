@@ -185,9 +185,31 @@ def test_a_schedule_that_changed_after_the_preview_is_kept(local, action):
     same(local("KEYS", "bull:mail:repeat*"), [])
 
 
-@ALL
-def test_a_run_after_the_preview_does_not_keep_a_schedule(local):
-    first = local.do("schedule", id="daily", repeat={"every": HOUR})
+@pytest.mark.parametrize("local", ["bullmq4", "bullmq5", "bull4"], indirect=True)
+@pytest.mark.parametrize("action", ["delete", "obliterate"])
+def test_a_repeatable_job_with_a_new_template_is_kept(local, action):
+    def add(data, **options):
+        for row in local.rows("schedules"):
+            local.do("call", method="removeRepeatableByKey", args=[row["name"]])
+        local.do("send", data=data, options={"repeat": {"cron" if local.is_bull else "pattern": "0 0 29 2 *"}, **options})
+
+    add({"v": 1})
+    schedule = {"name": local.rows("schedules")[0]["name"], "queue": MAIL}
+    kind = "obliterateQueue" if action == "obliterate" else "actOnSchedule"
+    for options, is_deleted in (({}, False), ({"attempts": 7}, False), ({"attempts": 7}, True)):
+        planned = local.preview(action) if action == "obliterate" else local.ask("deleteSchedulePreview", **schedule)
+        add({"v": 2}, **options)
+        result = local.ask(kind, act="delete", plan=planned["plan"], **schedule)
+        same((result["ok"], local("ZCARD", "bull:mail:repeat"), local("ZCARD", "bull:mail:delayed")), (is_deleted, *[1 - is_deleted] * 2))
+
+
+@pytest.mark.parametrize(("local", "is_legacy"), [("bullmq5", False), ("bullmq6", False), ("bullmq5", True), ("bull4", True)], indirect=["local"])
+def test_a_run_after_the_preview_does_not_keep_a_schedule(local, is_legacy):
+    repeat, options = {"every": HOUR, "limit": 9}, {"attempts": 3, "backoff": 50, "removeOnComplete": True, "priority": 2}
+    if is_legacy:
+        first = local.do("send", options={"repeat": repeat, **options})
+    else:
+        first = local.do("schedule", id="daily", repeat=repeat, template={"name": "report", "data": {"all": True}, "opts": options})
     [row] = local.rows("schedules")
     schedule = {"name": row["name"], "queue": MAIL}
     plan = local.ask("deleteSchedulePreview", **schedule)["plan"]

@@ -91,9 +91,11 @@ impl Inspector {
             return Ok(None);
         }
         match &request.queue {
-            Some(queue) if system_of(queue) == Bunqueue => {
-                Err(not_found(format!("Queue {} has no bunqueue schedules.", code(queue))))
-            }
+            Some(queue) if system_of(queue) == Bunqueue => Err(not_found(format!(
+                "Schedule {} was not found in bunqueue queue {}.",
+                code(&request.name),
+                code(queue)
+            ))),
             queue => Ok(queue.clone()),
         }
     }

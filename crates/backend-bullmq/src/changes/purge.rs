@@ -72,8 +72,10 @@ pub async fn listed_schedules(
     queue: &QueueName,
     ids: &[String],
 ) -> Result<Vec<ListedSchedule>, Error> {
+    let names = |id: &String| serde_json::json!([vec![id.clone()], hashed_names(id)].concat()).to_string();
+    let names: Vec<String> = ids.iter().map(names).collect();
     let mut args = vec!["schedule_versions", ""];
-    args.extend(ids.iter().map(String::as_str));
+    args.extend(names.iter().map(String::as_str));
     let versions = step(servers, queue, &args).await?;
     let mut schedules = Vec::new();
     for (id, version) in ids.iter().zip(list(&versions)) {

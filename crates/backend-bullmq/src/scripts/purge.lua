@@ -96,19 +96,51 @@ function steps.remove()
   return outcomes
 end
 
--- Returns false if the schedule does not exist. The ID of an older repeatable job contains its timing, so it needs no hash.
-local function schedule_version(id)
-  if not redis.call('ZSCORE', base .. 'repeat', id) then return false end
-  local fields = redis.pcall('HMGET', base .. 'repeat:' .. id, 'name', 'pattern', 'every', 'tz', 'startDate', 'endDate', 'limit', 'data', 'opts')
-  local digests = {}
-  for index, value in ipairs(fields) do digests[index] = redis.sha1hex(value or '') end
-  return redis.sha1hex(table.concat(digests))
+-- Formats decoded JSON with sorted field names.
+local function canonical(value)
+  if type(value) ~= 'table' then return cjson.encode(value) end
+  local fields = {}
+  for name, field in pairs(value) do table.insert(fields, cjson.encode(name) .. canonical(field)) end
+  table.sort(fields)
+  return '{' .. table.concat(fields, ',') .. '}'
 end
 
--- Arguments: the IDs of schedules.
+-- Identifies what a schedule's job has in common with its other runs. Returns an empty string if the job does not exist.
+local function template_version(hash)
+  local name, data, text = unpack(redis.pcall('HMGET', hash, 'name', 'data', 'opts'))
+  local is_json, options = pcall(cjson.decode, text)
+  if not is_json or type(options) ~= 'table' then return '' end
+  options.limit = type(options['repeat']) == 'table' and options['repeat'].limit or nil
+  for field in string.gmatch('repeat repeatJobKey jobId delay timestamp prevMillis', '%S+') do options[field] = nil end
+  return redis.sha1hex(canonical({name or '', data or '', options}))
+end
+
+-- `names` has the schedule's ID, then the other names that the IDs of its jobs can contain. A 'scheduler' stores its template, whereas a
+-- 'repeatable' job has it only in its next job. Returns false if the schedule does not exist.
+local function schedule_version(names, kind)
+  local next_at = redis.call('ZSCORE', base .. 'repeat', names[1])
+  if not next_at then return false end
+  local fields = {'name', 'pattern', 'every', 'tz', 'startDate', 'endDate', 'limit'}
+  local template = ''
+  if kind == 'scheduler' then
+    table.insert(fields, 'data')
+    table.insert(fields, 'opts')
+  else
+    for _, name in ipairs(names) do
+      if template == '' then template = template_version(base .. table.concat({'repeat', name, next_at}, ':')) end
+    end
+  end
+  return kind .. ' ' .. redis.sha1hex(canonical(redis.pcall('HMGET', base .. 'repeat:' .. names[1], unpack(fields)))) .. template
+end
+
+-- Arguments: the `names` of each schedule, as JSON.
 function steps.schedule_versions()
   local versions = {}
-  for index = 3, #ARGV do versions[index - 2] = schedule_version(ARGV[index]) end
+  for index = 3, #ARGV do
+    local names = cjson.decode(ARGV[index])
+    local is_scheduler = redis.pcall('HEXISTS', base .. 'repeat:' .. names[1], 'ic') == 1
+    versions[index - 2] = schedule_version(names, is_scheduler and 'scheduler' or 'repeatable')
+  end
   return versions
 end
 
@@ -117,7 +149,10 @@ end
 function steps.schedule()
   local copies, next_runs = cjson.decode(ARGV[3]), {}
   local schedule = ARGV[5]
-  if schedule_version(schedule) ~= ARGV[4] then return 'stale' end
+  -- The plan's kind counts, because a run can turn a repeatable job into a scheduler.
+  local version = schedule_version({unpack(ARGV, 5)}, string.match(ARGV[4], '%a+'))
+  -- The version lacks its template if an obliteration has already deleted the unchanged next job.
+  if not version or not version_matches(ARGV[4], version) then return 'stale' end
   local next_at = redis.call('ZSCORE', base .. 'repeat', schedule)
   for index = 5, #ARGV do
     local id = table.concat({'repeat', ARGV[index], next_at}, ':')
