@@ -166,8 +166,15 @@ def test_a_selected_flow_is_removed_whole(t):
     everything = ["remove", "--all", "--state", "waiting", "--state", "waiting-children"]
     chain, plain = add_chain(), t.server.add("q")
     prompt = ask(t, *everything)
-    assert "skipped" not in prompt.preview and "still run" not in prompt.preview
+    assert "skipped" not in prompt.preview and "not removed" not in prompt.preview
     same((prompt.confirm()[0], states([*chain, plain])), (0, [None] * 4))
+
+    t.connect(allow_changes=True)
+    for _ in range(2):
+        chain = add_chain()
+        selection = {"action": "remove", "jobs": {"by": "ids", "ids": [t.id(job) for job in chain]}}
+        t.change("bulkJobs", **selection, plan=t.rpc("jobsPreview", **selection)["plan"])
+        same(states(chain), [None] * 3)
 
     # A parent that arrives during the prompt keeps its dependencies.
     chain = add_chain()
@@ -179,18 +186,18 @@ def test_a_selected_flow_is_removed_whole(t):
 
 
 @pytest.mark.parametrize("server", [ONCEOVER, BUNQUEUE])
-def test_removing_only_a_parent_names_the_work_that_still_runs(t):
+def test_removing_only_a_parent_names_the_work_that_remains(t):
     failed = t.server.add_in_state("q", "failed")
     child = t.server.add("q")
     stuck, parent = [t.server.add("q", dependsOn=[job]) for job in (failed, child)]
     for job, is_warned in ((stuck, False), (parent, True)):
         prompt = ask(t, "remove", job)
-        same(("will still run" in prompt.preview, prompt.confirm()[0]), (is_warned, 0))
+        same(("not removed with it" in prompt.preview, prompt.confirm()[0]), (is_warned, 0))
     t.server.add("q", dependsOn=[child])
     ui = local(t) if isinstance(t.server, Onceover) else t
     if ui is t:
         t.connect(allow_changes=True)
-    contains(ui.rpc("jobsPreview", action="remove", jobs=MATCHING | {"state": "waiting-children"})["note"], "will still run")
+    contains(ui.rpc("jobsPreview", action="remove", jobs=MATCHING | {"state": "waiting-children"})["note"], "not removed with it")
     ui.change("bulkJobs", action="remove", jobs=MATCHING)
     same(t.cli("jobs"), [])
 

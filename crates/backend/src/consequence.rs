@@ -15,7 +15,7 @@ pub enum Consequence {
     LeavesParentWaiting,
     /// A removal leaves the jobs that this one waits for. Only a plan finds this, because it depends on the other targets.
     #[strum(
-        to_string = "Removing the job does not remove its children or dependencies. Any that are unfinished will still run."
+        to_string = "The job's unfinished children and dependencies are not removed with it, and stay in their queues."
     )]
     LeavesDependencies,
     /// The search for the jobs that wait for this one was incomplete.

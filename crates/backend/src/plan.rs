@@ -128,6 +128,7 @@ impl Guarded {
         selection: Selection,
         refusal: impl Fn(&Job) -> Option<Refusal>,
     ) -> Result<Plan<ChangeJobs>> {
+        self.backend.forget_links();
         let (action, capabilities) = (JobAction::Change(change), self.capabilities());
         let (mut skipped, mut open) = (Vec::new(), Vec::new());
         for job in jobs {
@@ -165,6 +166,7 @@ impl Guarded {
         deadline: Option<Instant>,
     ) -> Result<Plan<CleanJobs>> {
         self.capabilities().require(cleanup.capability())?;
+        self.backend.forget_links();
         let limit = usize::try_from(cleanup.limit).unwrap_or(usize::MAX);
         let mut plan = CleanJobs {
             queue: queue.clone(),

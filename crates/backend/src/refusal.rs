@@ -99,7 +99,7 @@ pub enum Refusal {
     #[error("The job is active and locked by a worker.")]
     Locked,
     #[error(
-        "The job belongs to a flow. Its parent would wait forever or run without it. If the job has failed, retry it. To remove the whole flow, use Remove flow in the UI. In a bunqueue queue, you can also remove the parent first."
+        "The job belongs to a flow, and the job that needs it would wait forever or run without it. If this job has failed, retry it. In a bunqueue queue, remove the waiting job first, or select both. For BullMQ, use Remove flow in the UI."
     )]
     Awaited,
     #[error(

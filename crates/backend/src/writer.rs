@@ -17,7 +17,7 @@ pub trait Writer: Backend {
     /// Returns the record of this backend's reconnects.
     fn identity(&self) -> Arc<IdentityCheck>;
 
-    /// Drops the cached searches for waiting jobs, so that a change also finds those that were added after its preview.
+    /// Drops the cached searches for waiting jobs, so that a plan and its confirmation each find the newest ones.
     fn forget_links(&self) {}
 
     /// See [`Guarded::server_ids`](crate::Guarded::server_ids).
