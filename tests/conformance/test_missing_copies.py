@@ -61,7 +61,7 @@ def test_copies_follow_a_moved_server_only_for_a_named_change(t):
         successor = BullMq(stack, "bullmq6") if isinstance(t.server, BullMq) else Bunqueue(stack)
         successor.add("q")
         selection = [successor.address(), "--queue", "q", "--change", change]
-        contains(run("replay", *selection, "--yes", code=3).stderr, "another address", "pass `--same-server`")
+        contains(run("replay", *selection, "--yes", code=3).stderr, f":{t.proxy.port}`", "pass `--same-server`")
         assert rows("jobs", *selection, "--removed") == []
         listing = ["jobs", *selection, "--removed", "--same-server"]
         assert [(row["id"], row["saved"]["isSameServer"]) for row in rows(*listing)] == [(jobs[2], False), (jobs[1], False)]
@@ -70,6 +70,13 @@ def test_copies_follow_a_moved_server_only_for_a_named_change(t):
         assert [successor.data("q", row["job"]) for row in back] == [{"v": 1}, {"v": 2}]
         assert rows(*listing, "--erase", "--yes") == [{"erased": 2}]
     assert [row["id"] for row in rows(*in_queue(t, "jobs", "--removed"))] == jobs[:1]
+
+
+@on("onceover")
+def test_another_onceover_broker_never_receives_a_copy(t, broker):
+    change = run(*in_queue(t, "remove", t.server.add("q"), "--yes")).stderr.split()[-1]
+    refused = run("replay", "--port", broker.port, "--queue", "q", "--change", change, "--same-server", "--yes", code=3)
+    contains(refused.stderr, "another address or database")
 
 
 @on("bullmq")

@@ -2,7 +2,7 @@
 
 use crate::change::exit_code;
 use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
-use crate::{CHANGED, FAILURE, note, print_result};
+use crate::{CHANGED, FAILURE, note, print_result, secret_note};
 use onceover_actions::{adds, jobs};
 use onceover_activity::saved::Archive;
 use onceover_args::client::{ReplayOf, ReplayOptions};
@@ -70,7 +70,10 @@ pub async fn replay(
                 if let Some(seq) = adds::replayable_creator(backend, &args.queue, id, data.as_deref()).await
                     && let Some(command) = replay_command(address, &args.queue, &seq.to_string(), data.as_deref())
                 {
-                    note(format!("Add #{seq} created the last job with this ID. To replay that add:\n  {command}"));
+                    let secret = secret_note(address);
+                    note(format!(
+                        "Add #{seq} created the last job with this ID. To replay that add{secret}:\n  {command}"
+                    ));
                 } else if crate::removed::has_copy(archive, &args.queue, id) {
                     note("The job was removed. To bring back its saved copy, put --removed before the ID.");
                 }
@@ -123,7 +126,7 @@ fn finished_job_advice(address: &ServerUrl, plan: &AddJob, data: Option<&str>) -
         Some(seq) if outlives_job => {
             let remove = shell::command("remove", &address.arguments(), &[("queue", &queue)], &owner.id)?;
             let replay = replay_command(address, &queue, &seq.to_string(), data)?;
-            format!("{reason} To remove the job and replay the add:\n  {remove}\n  {replay}")
+            format!("{reason} To remove the job and replay the add{}:\n  {remove}\n  {replay}", secret_note(address))
         }
         _ => format!("{reason} Use `onceoverd retry` to run the job as it is, or Remove job and replay in the UI."),
     })
@@ -148,7 +151,11 @@ pub fn payload_excerpt(plan: &AddJob) -> String {
 pub async fn offer_replay(backend: &Guarded, address: &ServerUrl, queue: &QueueName, freed: &[&str], owner: &str) {
     let Some(add) = adds::newest_discarded(backend, queue, freed, owner).await else { return };
     if let Some(command) = replay_command(address, &queue.to_string(), &add.id, None) {
-        note(format!("Add #{} was the last to be discarded as a duplicate. To replay it:\n  {command}", add.id));
+        note(format!(
+            "Add #{} was the last to be discarded as a duplicate. To replay it{}:\n  {command}",
+            add.id,
+            secret_note(address)
+        ));
     }
 }
 

@@ -123,7 +123,7 @@ pub async fn list(
         terminal::print_table(["ID", "QUEUE", "NAME", "STATE", time, "ERROR OR PAYLOAD"], rows);
     }
     if !json && let Some(command) = removals.undo_command(backend, archive, address).await? {
-        let secret = crate::saved::secret_note(address);
+        let secret = crate::secret_note(address);
         let one_job =
             if archive.assumes_same_server() { "add --removed ID" } else { "pass --removed ID instead of --change" };
         note(format!(

@@ -195,6 +195,18 @@ fn omitted_secret(address: &ServerUrl) -> Option<(&'static str, &'static str)> {
     address.has_secret().then_some(names)
 }
 
+/// Returns a parenthesis for the sentence that introduces a command, or an empty string.
+fn secret_note(address: &ServerUrl) -> String {
+    omitted_secret(address).map(|(secret, variable)| format!(" (with the {secret} in {variable})")).unwrap_or_default()
+}
+
+/// Follows a report that has commands.
+fn print_secret_note(address: &ServerUrl) {
+    if let Some((secret, variable)) = omitted_secret(address) {
+        note(format!("\nThe commands above do not contain the {secret}. They read it from {variable}."));
+    }
+}
+
 /// Describes how far a list has been read, for the progress line.
 fn scan_progress(scanned: u64, total: Option<u64>) -> String {
     match total {

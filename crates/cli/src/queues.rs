@@ -130,6 +130,7 @@ pub async fn list(backend: &AllQueues, address: &ServerUrl, options: &QueuesOpti
             )
         {
             note(format!("  {command}"));
+            crate::print_secret_note(address);
         }
     }
     let code = pages.finish();

@@ -3,7 +3,7 @@
 use crate::change::exit_code;
 use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::recorder::Recorder;
-use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, removed};
+use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, removed, secret_note};
 use onceover_actions::adds::{self, AddReport};
 use onceover_actions::saved::{self, BringBack, Erasure, LocalReplay, storage, text};
 use onceover_activity::saved::{Archive, SavedJobs, Selection};
@@ -90,13 +90,6 @@ pub fn print_receipt(archive: &Archive, address: &ServerUrl) {
     } else {
         note(format!("Saved a copy of {jobs}. To read {pronoun}{secret}:\n  {command} --removed --json"));
     }
-}
-
-/// Says how to give a printed command the secret that it omits.
-pub fn secret_note(address: &ServerUrl) -> String {
-    crate::omitted_secret(address)
-        .map(|(secret, variable)| format!(" (with the {secret} in {variable})"))
-        .unwrap_or_default()
 }
 
 /// Returns the lines of a preview, without its warnings.

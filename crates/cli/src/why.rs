@@ -73,10 +73,8 @@ pub async fn run(server: &AllQueues, address: &ServerUrl, options: &WhyOptions) 
             terminal::print(Text::styled(style, line));
         }
     }
-    if let Some((secret, variable)) = crate::omitted_secret(address)
-        && answers.iter().any(has_command)
-    {
-        terminal::note(format!("\nThe commands above do not contain the {secret}. They read it from {variable}."));
+    if answers.iter().any(has_command) {
+        crate::print_secret_note(address);
     }
     Ok(0)
 }

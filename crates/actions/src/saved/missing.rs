@@ -6,12 +6,12 @@ use onceover_backend::Result;
 use onceover_views::text::words::code;
 
 const NO_JOB: &str = "No saved jobs were found. Check the address, the queue and the ID. A job has no copy if it could not be saved, or \
-    if its copy was erased or has expired after 7 days.";
+    if its copy was erased or has expired after 7 days. If the server has a new address, find the change with `onceoverd activity`, \
+    and select it with `--change ID`.";
 const NO_CHANGE: &str = "The change has no saved copies. If its ID is correct and complete, they were erased or have expired after 7 \
     days, or the change saved none.";
-const OTHER_SERVER: &str = "The change's copies belong to another address or database. To find it, run `onceoverd activity` without an \
-    address.";
-const MAY_HAVE_MOVED: &str = "If that server has moved here, or shares its database with this one, pass `--same-server` to `onceoverd replay` or `jobs`.";
+const OTHER_SERVER: &str = "The change's copies belong to another address or database. To find the address, run `onceoverd activity` \
+    without one.";
 
 /// Returns `None` if the selection has a copy.
 pub fn explain_missing(archive: &Archive, selection: &Selection) -> Result<Option<String>> {
@@ -25,8 +25,12 @@ pub fn explain_missing(archive: &Archive, selection: &Selection) -> Result<Optio
         let queue = code(&saved.copy.job.queue.short());
         return Ok(Some(format!("No saved jobs were found in this queue. The change removed jobs from {queue}.")));
     }
-    if !archive.moved_queues(change).map_err(storage)?.is_empty() {
-        return Ok(Some(format!("{OTHER_SERVER} {MAY_HAVE_MOVED}")));
+    if let Some(queue) = archive.moved_queues(change).map_err(storage)?.first() {
+        return Ok(Some(format!(
+            "The change's copies belong to another address, {}. Use that address if you can. If that server has moved to this one, or \
+             shares its database, pass `--same-server` to `onceoverd replay` or `jobs`.",
+            code(queue.address.trim_end_matches('#'))
+        )));
     }
     let text = if archive.has_change(change).map_err(storage)? { OTHER_SERVER } else { NO_CHANGE };
     Ok(Some(text.to_owned()))

@@ -21,6 +21,8 @@ const COLUMNS: &str = "replays, replayed_as, id, name, state, key, attempts, pri
 pub struct SavedQueue {
     number: i64,
     pub name: QueueName,
+    /// See [`ServerKey::address`].
+    pub address: String,
     /// Whether the copies certainly come from the connected server.
     pub is_verified: bool,
     pub is_same_address: bool,
@@ -206,6 +208,7 @@ impl Archive {
                     SavedQueue {
                         number: row.get(0)?,
                         name,
+                        address: row.get(1)?,
                         is_verified: false,
                         is_same_address: false,
                         has_new_node: false,

@@ -31,12 +31,12 @@ impl ServerKey {
         (is_same_address || !shared.is_empty()).then_some(false)
     }
 
-    /// Returns whether this server could have taken over the data of `saved`, which nothing else links it to.
+    /// Returns whether this server could have taken over the data of `saved`, which nothing else links it to. An Onceover broker keeps
+    /// its identity when it moves.
     pub(crate) fn could_succeed(&self, saved: &ServerKey) -> bool {
-        self.compare(saved).is_none()
-            && self.database == saved.database
-            && self.is_redis() == saved.is_redis()
-            && self.start_time().is_some() == saved.start_time().is_some()
+        let are_bunqueue = self.start_time().is_some() && saved.start_time().is_some();
+        let is_same_system = are_bunqueue || (self.is_redis() && saved.is_redis());
+        is_same_system && self.database == saved.database && self.compare(saved).is_none()
     }
 
     fn is_redis(&self) -> bool {

@@ -34,6 +34,9 @@ pub async fn run(server: &AllQueues, address: &ServerUrl, options: &CheckOptions
     }
     if !options.json {
         terminal::note_wrapped(format!("{}: {}", server.title(), report.summary()));
+        if report.current_rows().any(|row| row.command.is_some()) {
+            crate::print_secret_note(address);
+        }
     }
     Ok(code)
 }
