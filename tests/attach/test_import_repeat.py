@@ -61,7 +61,8 @@ def test_only_new_jobs():
     """finished, canceled and deleted things stay gone, after a restart and from a copy; new jobs come in"""
     with Server() as server, Broker() as broker:
         canceled, failing = push(server.wire, queue="other"), push(server.wire, queue="other", maxAttempts=1, removeOnFail=True)
-        first = [push(server.wire, jobId="removed", removeOnComplete=True), push(server.wire, jobId="kept")]
+        # bunqueue runs the jobs of one millisecond in the order of their IDs.
+        first = [push(server.wire, jobId="kept"), push(server.wire, jobId="removed", removeOnComplete=True)]
         ok(server.wire.call("Cron", name="hourly", queue="reports", data={}, repeatEvery=3_600_000))
         ok(server.wire.call("Pause", queue="reports"))
         stop(server)
