@@ -114,6 +114,7 @@ pub async fn list(backend: &AllQueues, address: &ServerUrl, options: &QueuesOpti
         note(text);
     }
     let mut found = Findings { is_stuck: false, is_doubtful: false };
+    let mut has_command = false;
     for queue in &queues {
         let health = health(queue);
         found.is_stuck |= health.is_stuck;
@@ -130,8 +131,11 @@ pub async fn list(backend: &AllQueues, address: &ServerUrl, options: &QueuesOpti
             )
         {
             note(format!("  {command}"));
-            crate::print_secret_note(address);
+            has_command = true;
         }
+    }
+    if has_command {
+        crate::print_secret_note(address);
     }
     let code = pages.finish();
     if !check {
