@@ -22,12 +22,15 @@ function schedule(queue, hour, data = {}) {
 function program(handler, times, add) {
   return async name => {
     const queue = isBull ? new Library(name, url) : new Library.Queue(name, { connection });
-    if (isBull) queue.process('*', handler);
-    else await new Library.Worker(name, handler, { connection }).waitUntilReady();
+    // Bull lists a job as active one request before its worker starts it, so the handler reports the start.
+    let hasStarted = false;
+    const run = () => ((hasStarted = true), handler());
+    if (isBull) queue.process('*', run);
+    else await new Library.Worker(name, run, { connection }).waitUntilReady();
     const count = (...states) => queue.getJobCountByTypes(...(isBull ? [states] : states));
     for (let round = 0; round < times; round++) {
       await add(queue, round);
-      while (handler === never ? (await count('waiting')) && !(await count('active')) : await count('waiting', 'active')) await sleep(5);
+      while (!(handler === never && hasStarted) && (await count('waiting', 'active'))) await sleep(5);
       await sleep(2);
     }
   };
