@@ -203,9 +203,29 @@ def test_a_repeatable_job_with_a_new_template_is_kept(local, action):
         same((result["ok"], local("ZCARD", "bull:mail:repeat"), local("ZCARD", "bull:mail:delayed")), (is_deleted, *[1 - is_deleted] * 2))
 
 
+@pytest.mark.parametrize("local", ["bullmq5"], indirect=True)
+@pytest.mark.parametrize("action", ["delete", "obliterate"])
+def test_a_repeatable_job_that_has_run_and_is_added_again_is_kept(local, action):
+    def add(version, attempts):
+        options = {"repeat": {"pattern": "0 0 29 2 *"}, "attempts": attempts, "removeOnComplete": True}
+        return local.do("send", data={"v": version}, options=options)
+
+    job = add(1, 3)
+    schedule = {"name": local.rows("schedules")[0]["name"], "queue": MAIL}
+    kind = "obliterateQueue" if action == "obliterate" else "actOnSchedule"
+    for version, attempts, is_deleted in ((2, 3, False), (1, 7, False), (1, 7, True)):
+        local.do("promote", id=job)
+        local.do("complete", id=local.do("take"))
+        planned = local.preview(action) if action == "obliterate" else local.ask("deleteSchedulePreview", **schedule)
+        job = add(version, attempts)
+        result = local.ask(kind, act="delete", plan=planned["plan"], **schedule)
+        same((result["ok"], local("ZCARD", "bull:mail:repeat"), local("ZCARD", "bull:mail:delayed")), (is_deleted, *[1 - is_deleted] * 2))
+
+
 @pytest.mark.parametrize(("local", "is_legacy"), [("bullmq5", False), ("bullmq6", False), ("bullmq5", True), ("bull4", True)], indirect=["local"])
-def test_a_run_after_the_preview_does_not_keep_a_schedule(local, is_legacy):
-    repeat, options = {"every": HOUR, "limit": 9}, {"attempts": 3, "backoff": 50, "removeOnComplete": True, "priority": 2}
+@pytest.mark.parametrize("options", [{}, {"attempts": 3, "backoff": 50, "removeOnComplete": True, "priority": 2}], ids=["defaults", "options"])
+def test_a_run_after_the_preview_does_not_keep_a_schedule(local, is_legacy, options):
+    repeat = {"every": HOUR, "limit": 9}
     if is_legacy:
         first = local.do("send", options={"repeat": repeat, **options})
     else:
@@ -223,9 +243,10 @@ def test_a_run_after_the_preview_does_not_keep_a_schedule(local, is_legacy):
 
 @pytest.mark.parametrize("local", ["bullmq6"], indirect=True)
 def test_deleting_a_schedule_saves_the_latest_version_of_its_next_job(local):
-    local.fill("mail")
+    job = local.do("schedule", id="yearly", repeat={"pattern": "0 0 29 2 *"}, template={"name": "report", "data": {}, "opts": {"attempts": 2}})
+    # A removal creates the file of saved jobs.
+    local.do("send")
     local.purge("drain")
-    [job] = local("ZRANGE", "bull:mail:delayed", 0, -1)
     with contextlib.closing(sqlite3.connect(local.broker.activity_env["ONCEOVER_SAVED_JOBS"])) as file, ThreadPoolExecutor() as pool:
         # The lock holds the change between its read and its deletion.
         file.execute("BEGIN IMMEDIATE")

@@ -111,12 +111,15 @@ local function template_version(hash)
   local is_json, options = pcall(cjson.decode, text)
   if not is_json or type(options) ~= 'table' then return '' end
   options.limit = type(options['repeat']) == 'table' and options['repeat'].limit or nil
-  for field in string.gmatch('repeat repeatJobKey jobId delay timestamp prevMillis', '%S+') do options[field] = nil end
+  -- Only a scheduler's first job omits this default. `tm` is a trace ID.
+  if options.attempts == 0 then options.attempts = nil end
+  for field in string.gmatch('repeat repeatJobKey jobId delay timestamp prevMillis tm', '%S+') do options[field] = nil end
   return redis.sha1hex(canonical({name or '', data or '', options}))
 end
 
 -- `names` has the schedule's ID, then the other names that the IDs of its jobs can contain. A 'scheduler' stores its template, whereas a
--- 'repeatable' job has it only in its next job. Returns false if the schedule does not exist.
+-- 'repeatable' job has it only in its next job. A repeatable job that has run looks like a scheduler without options, but an add
+-- still changes only its next job. Returns false if the schedule does not exist.
 local function schedule_version(names, kind)
   local next_at = redis.call('ZSCORE', base .. 'repeat', names[1])
   if not next_at then return false end
@@ -125,7 +128,8 @@ local function schedule_version(names, kind)
   if kind == 'scheduler' then
     table.insert(fields, 'data')
     table.insert(fields, 'opts')
-  else
+  end
+  if kind ~= 'scheduler' or redis.pcall('HEXISTS', base .. 'repeat:' .. names[1], 'opts') ~= 1 then
     for _, name in ipairs(names) do
       if template == '' then template = template_version(base .. table.concat({'repeat', name, next_at}, ':')) end
     end
