@@ -20,6 +20,9 @@ const MEMORY_BYTES_MAX: u64 = 64 * MEBIBYTE;
 const DISK_RESERVE_BYTES: u64 = 32 * MEBIBYTE;
 /// Erasing writes as many bytes to the write-ahead log, which must fit in the reserve.
 const ERASE_STEP_BYTES: u64 = 4 * MEBIBYTE;
+/// Estimates the space that a copy takes, in SQL.
+const ROW_BYTES: &str =
+    "200 + octet_length(data) + octet_length(options) + coalesce(octet_length(error), 0) + coalesce(length(packed), 0)";
 const RETENTION_MS: i64 = 7 * 24 * 3_600_000;
 const LOCK_WAIT: Duration = Duration::from_secs(10);
 /// Identifies the file and its format.
@@ -301,14 +304,25 @@ fn create_tables(connection: &mut Connection, path: Option<&Path>) -> Fallible<(
 /// Deletes the matching copies, overwrites their pages, and empties the write-ahead log. Returns their number.
 pub(super) fn erase(connection: &Connection, condition: &str) -> Fallible<u64> {
     // Small steps keep the log short, and let other processes save in between.
-    let step = format!(
-        "WITH sizes AS (SELECT number, octet_length(data) + coalesce(length(packed), 0) AS size FROM jobs WHERE {condition} LIMIT 1000),
+    let mut step = connection.prepare(&format!(
+        "WITH sizes AS (SELECT number, {ROW_BYTES} AS size FROM jobs WHERE {condition} LIMIT 1000),
          totals AS (SELECT number, sum(size) OVER (ORDER BY number) - size AS earlier FROM sizes)
-         DELETE FROM jobs WHERE number IN (SELECT number FROM totals WHERE earlier < {ERASE_STEP_BYTES})"
-    );
+         DELETE FROM jobs WHERE number IN (SELECT number FROM totals WHERE earlier <= ?)"
+    ))?;
     let mut erased = 0;
-    while let deleted @ 1.. = connection.execute(&step, [])? {
-        erased += deleted as u64;
+    loop {
+        let mut step_bytes = ERASE_STEP_BYTES;
+        if let Some(free) = connection.path().and_then(|path| free_disk_bytes(Path::new(path)))
+            && free < DISK_RESERVE_BYTES
+        {
+            // Other programs have used the reserve. The file shrinks only when the log is emptied.
+            connection.execute_batch("PRAGMA wal_checkpoint(TRUNCATE)")?;
+            step_bytes = ERASE_STEP_BYTES * free / DISK_RESERVE_BYTES;
+        }
+        match step.execute([step_bytes.cast_signed()])? {
+            0 => break,
+            deleted => erased += deleted as u64,
+        }
     }
     connection.execute("DELETE FROM queues WHERE NOT EXISTS (SELECT 1 FROM jobs WHERE queue = queues.number)", [])?;
     connection.execute(
