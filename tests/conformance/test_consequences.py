@@ -185,6 +185,16 @@ def test_a_selected_flow_is_removed_whole(t):
     same(states(chain), kept)
 
 
+@pytest.mark.parametrize("server", [ONCEOVER])
+def test_a_chain_is_removed_100_levels_at_a_time(t):
+    chain = [t.server.add("q")]
+    for _ in range(102):
+        chain.append(t.server.add("q", dependsOn=chain[-1:]))
+    for code, remaining in ((3, chain[:3]), (0, [])):
+        prompt = ask(t, "remove", "--all", "--state", "waiting", "--state", "waiting-children")
+        same((prompt.confirm()[0], {row["id"] for row in t.cli("jobs")}), (code, set(remaining)))
+
+
 @pytest.mark.parametrize("server", [ONCEOVER, BUNQUEUE])
 def test_removing_only_a_parent_names_the_work_that_remains(t):
     failed = t.server.add_in_state("q", "failed")

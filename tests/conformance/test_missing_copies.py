@@ -63,6 +63,9 @@ def test_copies_follow_a_moved_server_only_for_a_named_change(t):
         selection = [successor.address(), "--queue", "q", "--change", change]
         contains(run("replay", *selection, "--yes", code=3).stderr, f":{t.proxy.port}`", "pass `--same-server`")
         assert rows("jobs", *selection, "--removed") == []
+        contains(run("jobs", successor.address(), "--removed").stderr, f":{t.proxy.port}`", "`--change ID --same-server`")
+        successor.add("other")
+        assert "another address" not in run("jobs", successor.address(), "--queue", "other", "--removed").stderr
         listing = ["jobs", *selection, "--removed", "--same-server"]
         assert [(row["id"], row["saved"]["isSameServer"]) for row in rows(*listing)] == [(jobs[2], False), (jobs[1], False)]
         run("replay", *selection, "--same-server", "--removed", jobs[0], "--yes", code=3)
@@ -99,3 +102,17 @@ def test_a_link_is_advised_only_commands_that_it_can_run(t):
     contains(run("remove", link, "--queue", "q", job, "--yes").stderr, "(with the token in AUTH_TOKENS)")
     run("remove", t.address, "--queue", "mail", "a", "--yes")
     assert [row["id"] for row in undo(run("jobs", link, "--removed").stderr)] == [job]
+
+
+@on("bullmq")
+def test_reports_name_the_password_that_their_commands_omit(t):
+    t.server.redis("DEL", f"bull:q:{t.server.add('q')}")
+    t.server.add("q", key="user-undefined")
+    for command, code in (("check", 3), ("queues", 0)):
+        done = run(command, t.address, code=code)
+        assert (done.stderr.count("They read it from REDISCLI_AUTH"), TOKEN in done.stdout + done.stderr) == (1, False)
+
+
+def test_a_server_url_in_place_of_a_job_id_gets_a_warning(broker):
+    removal = run("remove", "--port", broker.port, "--queue", "q", f"redis://127.0.0.1:{broker.port}", "--yes", code=3)
+    contains(removal.stderr, "The command goes to the local broker")

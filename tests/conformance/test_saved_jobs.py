@@ -289,9 +289,9 @@ def test_jobs_that_cannot_be_saved_are_counted_and_removed(t, tmp_path):
     clean = in_queue(t, "clean", "--state", "waiting", "--older-than", "0", "--yes")
     first = t.server.add("q", {"text": "x" * 600_000})
     run(*clean, ONCEOVER_SAVED_JOBS_MB="1")
-    t.server.add("q", {"text": "y" * 600_000})
+    large = t.server.add("q", {"text": "y" * 600_000})
     small = t.server.add("q")
-    contains(run(*clean, ONCEOVER_SAVED_JOBS_MB="1").stderr, "1 job cannot be saved", "No copy was saved of 1 removed job")
+    contains(run(*clean, ONCEOVER_SAVED_JOBS_MB="1").stderr, "1 job cannot be saved", f"No copy was saved of 1 removed job: `{large}`.")
     foreign = tmp_path / "notes.txt"
     foreign.write_text("my notes")
     for path in (foreign, foreign / "below"):

@@ -3,7 +3,7 @@
 
 use crate::deletions::{of_key, of_target, with_deferred_add};
 use crate::purge_saver::PurgeSaver;
-use crate::saved::{Fate, ListOrder};
+use crate::saved::{Fate, ListOrder, Unsaved};
 use crate::saving::Saved;
 use crate::{
     AddJob, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, Decision, Deletions, Error, ErrorKind,
@@ -215,8 +215,8 @@ impl Guarded {
             && jobs.iter().all(|job| job.id != *id)
             && let Some(store) = &saved.store
         {
-            let cause = format!("Job `{id}` took the key just before the add replaced it.");
-            store.settle(vec![(Err(cause), Fate::Removed)]);
+            let cause = "The job took the key just before the add replaced it.".to_owned();
+            store.settle(vec![(Err(Unsaved::new(id, cause)), Fate::Removed)]);
         }
         if let Some(late) = added.late_copy.take() {
             let outdated = jobs.iter().position(|job| job.id == late.job.id);

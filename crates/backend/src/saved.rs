@@ -70,12 +70,26 @@ pub trait CopyStore: Send + Sync {
     fn record_unchecked(&self, job: &Job);
 
     /// Records what became of the jobs of one batch, with the results of saving them.
-    fn settle(&self, jobs: Vec<(Result<i64, String>, Fate)>);
+    fn settle(&self, jobs: Vec<(Result<i64, Unsaved>, Fate)>);
 
     /// Counts removed jobs, whether or not they have copies.
     fn record_progress(&self, removed: u64);
 
     fn record_release(&self, key: &Key);
+}
+
+/// A job that has no copy.
+#[derive(Clone, Debug)]
+pub struct Unsaved {
+    /// `None` if it is unknown.
+    pub id: Option<String>,
+    pub cause: String,
+}
+
+impl Unsaved {
+    pub fn new(id: &str, cause: String) -> Unsaved {
+        Unsaved { id: Some(id.to_owned()), cause }
+    }
 }
 
 /// What a removal did to a job.

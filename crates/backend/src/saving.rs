@@ -1,7 +1,8 @@
 //! Saves the copies of one batch of jobs: reads them, commits them, and records which of the jobs were deleted.
 
 use crate::saved::{
-    COPY_BYTES_MAX, CopyMatch, CopyRead, CopyStore, Fate, JobCopy, LateCopy, ListOrder, current_store, needs_copy,
+    COPY_BYTES_MAX, CopyMatch, CopyRead, CopyStore, Fate, JobCopy, LateCopy, ListOrder, Unsaved, current_store,
+    deferred_id, needs_copy,
 };
 use crate::{Backend, BoxFuture, Error, ErrorKind, Guarded, Job, Outcome, Result, interrupt};
 use std::borrow::Cow;
@@ -14,7 +15,7 @@ const UNCOMMITTED_BYTES_MAX: u64 = COPY_BYTES_MAX / 2;
 pub struct Saved {
     pub(crate) store: Option<Arc<dyn CopyStore>>,
     /// The index of a deleted job, with the number of its copy or the reason why it has none.
-    copies: Vec<(usize, Result<i64, String>)>,
+    copies: Vec<(usize, Result<i64, Unsaved>)>,
 }
 
 impl Saved {
@@ -34,7 +35,7 @@ impl Saved {
     /// Counts jobs that the same command has deleted without copies.
     pub fn record_unsaved(&self, jobs: usize, cause: &str) {
         if let Some(store) = self.store.as_ref().filter(|store| store.retention().is_some()) {
-            store.settle(vec![(Err(cause.to_owned()), Fate::Removed); jobs]);
+            store.settle(vec![(Err(Unsaved { id: None, cause: cause.to_owned() }), Fate::Removed); jobs]);
         }
     }
 
@@ -76,13 +77,16 @@ impl Uncommitted {
             && !self.copies.is_empty()
         {
             let numbers = store.save(&self.copies, self.order, self.now);
-            self.saved.copies.extend(self.indexes.drain(..).zip(numbers));
+            for ((index, copy), number) in self.indexes.drain(..).zip(&self.copies).zip(numbers) {
+                self.saved.copies.push((index, number.map_err(|cause| Unsaved::new(&copy.job.id, cause))));
+            }
         }
         self.copies.clear();
         self.bytes = 0;
     }
 
-    fn push(&mut self, backend: &Guarded, index: usize, read: CopyRead) -> Result<()> {
+    fn push(&mut self, backend: &Guarded, index: usize, id: Option<&str>, read: CopyRead) -> Result<()> {
+        let unsaved = |cause: String| (index, Err(Unsaved { id: id.map(str::to_owned), cause }));
         match read {
             Ok(Some(mut copy)) => {
                 copy.job.queue = backend.saved_name(copy.job.queue);
@@ -90,9 +94,9 @@ impl Uncommitted {
                 self.indexes.push(index);
                 self.copies.push(copy);
             }
-            Ok(None) => self.saved.copies.push((index, Err("The server no longer had the payload.".to_owned()))),
+            Ok(None) => self.saved.copies.push(unsaved("The server no longer had the payload.".to_owned())),
             Err(error) if is_fatal(&error) => return Err(error),
-            Err(error) => self.saved.copies.push((index, Err(error.message))),
+            Err(error) => self.saved.copies.push(unsaved(error.message)),
         }
         if self.bytes > UNCOMMITTED_BYTES_MAX {
             self.flush();
@@ -149,7 +153,7 @@ impl Guarded {
             Ok(CopyMatch::Ambiguous) | Err(_) => Fate::Unknown,
         };
         let is_stored = number.is_ok() && fate != Fate::Kept;
-        store.settle(vec![(number, fate)]);
+        store.settle(vec![(number.map_err(|cause| Unsaved::new(&copy.job.id, cause)), fate)]);
         is_stored
     }
 
@@ -176,7 +180,7 @@ impl Guarded {
                 {
                     jobs[*index].copied.get_or_insert_default().job.clone_from(&copy.version);
                 }
-                batch.push(self, *index, read)?;
+                batch.push(self, *index, Some(&jobs[*index].id), read)?;
             }
         }
         for (index, job) in jobs.iter_mut().enumerate() {
@@ -185,7 +189,7 @@ impl Guarded {
                 if let Ok(Some(copy)) = &read {
                     job.copied.get_or_insert_default().deferred_add = Some(copy.version.clone());
                 }
-                batch.push(self, index, read)?;
+                batch.push(self, index, job.key.as_deref().map(deferred_id).as_deref(), read)?;
             }
         }
         Ok(())

@@ -7,6 +7,7 @@ use crate::search::JobMatcher;
 use crate::{CHANGED, note};
 use onceover_actions::jobs::not_found;
 use onceover_actions::queue_name;
+use onceover_actions::saved::suggest_other_address;
 use onceover_activity::saved::Archive;
 use onceover_args::jobs::{JobsOptions, SearchText};
 use onceover_backend::record::{PayloadEdit, Run};
@@ -134,9 +135,13 @@ pub async fn list(
         note(GONE_JOB);
     }
     if found == 0 {
+        let is_plain_removed_list = removed && change.is_none();
         let missing = crate::removed::explain_change(archive, queue.as_deref(), change)?;
         let none_found = if removed { "No removed jobs found." } else { "No jobs found." };
         note(missing.unwrap_or_else(|| pages.empty_note(none_found)));
+        if is_plain_removed_list && let Some(hint) = suggest_other_address(archive, queue.as_deref())? {
+            note(hint);
+        }
         note_unsupported_filter(&search);
         let query = JobsQuery { states, removed: true, ..JobsQuery::default() };
         if !removed

@@ -1,6 +1,6 @@
 //! Explains why a job or a change has no saved copies.
 
-use super::{select, storage};
+use super::{select, storage, with_name};
 use onceover_activity::saved::{Archive, Selection};
 use onceover_backend::Result;
 use onceover_views::text::words::code;
@@ -25,7 +25,7 @@ pub fn explain_missing(archive: &Archive, selection: &Selection) -> Result<Optio
         let queue = code(&saved.copy.job.queue.short());
         return Ok(Some(format!("No saved jobs were found in this queue. The change removed jobs from {queue}.")));
     }
-    if let Some(queue) = archive.moved_queues(change).map_err(storage)?.first() {
+    if let Some(queue) = archive.moved_queues(Some(change)).map_err(storage)?.first() {
         return Ok(Some(format!(
             "The change's copies belong to another address, {}. Use that address if you can. If that server has moved to this one, or \
              shares its database, pass `--same-server` to `onceoverd replay` or `jobs`.",
@@ -34,4 +34,21 @@ pub fn explain_missing(archive: &Archive, selection: &Selection) -> Result<Optio
     }
     let text = if archive.has_change(change).map_err(storage)? { OTHER_SERVER } else { NO_CHANGE };
     Ok(Some(text.to_owned()))
+}
+
+/// Names another address that has copies, if this server has none and could have moved from there.
+pub fn suggest_other_address(archive: &Archive, queue: Option<&str>) -> Result<Option<String>> {
+    if archive.count(&select(archive, queue)?).map_err(storage)? > 0 {
+        return Ok(None);
+    }
+    for moved in with_name(archive.moved_queues(None).map_err(storage)?, queue) {
+        let address = code(moved.address.trim_end_matches('#'));
+        if archive.count(&Selection { queues: vec![moved], ..Selection::default() }).map_err(storage)? > 0 {
+            return Ok(Some(format!(
+                "This computer has copies from another address, {address}. If that server has moved to this one, find the change \
+                 with `onceoverd activity`, and add `--change ID --same-server`."
+            )));
+        }
+    }
+    Ok(None)
 }

@@ -13,10 +13,10 @@ pub mod text;
 pub use bring_back::BringBack;
 pub use erase::Erasure;
 pub use local::{LocalReplay, local_queue};
-pub use missing::explain_missing;
+pub use missing::{explain_missing, suggest_other_address};
 pub use progress::Progress;
 
-use onceover_activity::saved::{Archive, SavedJob, Selection, ServerKey};
+use onceover_activity::saved::{Archive, SavedJob, SavedQueue, Selection, ServerKey};
 use onceover_backend::{BoxFuture, Error, ErrorKind, Guarded, Job, JobDetail, QueueName, QueueSystem, Result};
 use onceover_connect::ServerUrl;
 use std::collections::BTreeMap;
@@ -39,11 +39,15 @@ pub fn system_of(queue: &QueueName) -> QueueSystem {
 
 /// Selects a server's copies in the queues that a typed name can mean, or in all queues.
 pub fn select(archive: &Archive, typed: Option<&str>) -> Result<Selection> {
-    let mut queues = archive.queues().map_err(storage)?;
+    let queues = with_name(archive.queues().map_err(storage)?, typed);
+    Ok(Selection { queues, ..Selection::default() })
+}
+
+fn with_name(mut queues: Vec<SavedQueue>, typed: Option<&str>) -> Vec<SavedQueue> {
     if let Some(typed) = typed {
         queues.retain(|queue| queue.name.match_name(typed).is_some() || QueueSystem::selects(typed, &queue.name.id()));
     }
-    Ok(Selection { queues, ..Selection::default() })
+    queues
 }
 
 /// Selected copies, with the backends that have their queues.

@@ -61,7 +61,11 @@ pub fn receipt_warning(receipt: &Receipt) -> Option<String> {
         ));
     }
     if let Some(cause) = &receipt.cause {
-        sentences.push(format!("No copy was saved of {}. {cause}", plural(receipt.unsaved, "removed job")));
+        let ids = match &receipt.unsaved_ids[..] {
+            [] => String::new(),
+            ids => format!(": {}", listed_ids(ids, receipt.unsaved)),
+        };
+        sentences.push(format!("No copy was saved of {}{ids}. {cause}", plural(receipt.unsaved, "removed job")));
     }
     joined(sentences)
 }
@@ -73,11 +77,16 @@ pub fn tied_note(archive: &Archive) -> Option<String> {
 }
 
 fn named_jobs(ids: &[String]) -> String {
-    let shown: Vec<String> = ids.iter().take(SAMPLE_ROWS).map(|id| code(id)).collect();
     let noun = if ids.len() == 1 { "job" } else { "jobs" };
-    let more = (ids.len() - shown.len()) as u64;
+    format!("{noun} {}", listed_ids(ids, ids.len() as u64))
+}
+
+/// Lists the first of `total` jobs, and counts the rest.
+fn listed_ids(ids: &[String], total: u64) -> String {
+    let shown: Vec<String> = ids.iter().take(SAMPLE_ROWS).map(|id| code(id)).collect();
+    let more = total - shown.len() as u64;
     let others = if more > 0 { format!(" and {} more", count(more)) } else { String::new() };
-    format!("{noun} {}{others}", shown.join(", "))
+    format!("{}{others}", shown.join(", "))
 }
 
 pub fn tie_refusal(tie: Tie) -> String {

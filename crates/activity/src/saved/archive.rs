@@ -3,7 +3,7 @@
 use super::database::Fallible;
 use super::{SavedJobs, ServerKey, unconfirmed};
 use crate::change::{quoted, shortened};
-use onceover_backend::saved::{CopyStore, Fate, JobCopy, ListOrder};
+use onceover_backend::saved::{CopyStore, Fate, JobCopy, ListOrder, Unsaved};
 use onceover_backend::{Content, Job, JobState, Key, QueueName};
 use parking_lot::Mutex;
 use rusqlite::{Connection, OptionalExtension, ToSql, TransactionBehavior, params};
@@ -16,6 +16,8 @@ use std::sync::{Arc, OnceLock};
 /// The released keys that one entry of the activity log describes, and the characters of each name.
 const RELEASED_KEYS_MAX: usize = 20;
 const NAME_CHARS_MAX: usize = 200;
+/// The jobs without a copy that a result names.
+const UNSAVED_IDS_MAX: usize = 20;
 
 /// An error ends the whole transaction, so `OR FAIL` spares SQLite a journal for each statement.
 const INSERT: &str = "INSERT OR FAIL INTO jobs (queue, change, saved_at, removed_at, position, rank, id, state, is_deferred, tie, attempts,
@@ -54,6 +56,8 @@ pub struct Receipt {
     pub saved: u64,
     /// The jobs that should have had a copy.
     pub unsaved: u64,
+    /// The IDs of the first of them.
+    pub unsaved_ids: Vec<String>,
     /// Why the first of them has none.
     pub cause: Option<String>,
     /// The IDs of the jobs that another client changed between their last check and their removal.
@@ -315,7 +319,7 @@ impl CopyStore for Archive {
         {
             let cause =
                 format!("Job {} changed just before its removal, and its copy is older. {cause}", quoted(&job.id));
-            self.settle(vec![(Err(cause), Fate::Removed)]);
+            self.settle(vec![(Err(Unsaved::new(&job.id, cause)), Fate::Removed)]);
         }
     }
 
@@ -323,7 +327,7 @@ impl CopyStore for Archive {
         self.receipt.lock().unchecked.push(job.id.clone());
     }
 
-    fn settle(&self, jobs: Vec<(Result<i64, String>, Fate)>) {
+    fn settle(&self, jobs: Vec<(Result<i64, Unsaved>, Fate)>) {
         let mut removed = Vec::new();
         let mut kept = Vec::new();
         for (copy, fate) in jobs {
@@ -333,8 +337,11 @@ impl CopyStore for Archive {
                 (Ok(number), Fate::Removed) => removed.push(number),
                 (Ok(number), Fate::Kept) => kept.push(number),
                 (Ok(_), Fate::Unknown) | (Err(_), Fate::Kept) => {}
-                (Err(cause), _) => {
+                (Err(Unsaved { id, cause }), _) => {
                     receipt.unsaved += 1;
+                    if receipt.unsaved_ids.len() < UNSAVED_IDS_MAX {
+                        receipt.unsaved_ids.extend(id.map(|id| shortened(&id, NAME_CHARS_MAX)));
+                    }
                     receipt.cause.get_or_insert(cause);
                 }
             }

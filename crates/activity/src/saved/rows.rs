@@ -164,7 +164,7 @@ impl Archive {
     pub fn queues(&self) -> Result<Vec<SavedQueue>, String> {
         let mut queues = self.queues_of(self.server()?)?;
         if let Some(change) = self.moved_change.get() {
-            queues.extend(self.moved_queues(change)?);
+            queues.extend(self.moved_queues(Some(change))?);
         }
         Ok(queues)
     }
@@ -185,10 +185,13 @@ impl Archive {
         Ok(queues)
     }
 
-    /// Returns the queues that [`Archive::assume_same_server`] would add.
-    pub fn moved_queues(&self, change: &str) -> Result<Vec<SavedQueue>, String> {
+    /// Returns the queues that [`Archive::assume_same_server`] would add for one change, or for any.
+    pub fn moved_queues(&self, change: Option<&str>) -> Result<Vec<SavedQueue>, String> {
         let server = self.server()?;
-        let queues = self.read_queues("WHERE number IN (SELECT queue FROM jobs WHERE change = ?)", [change])?;
+        let queues = match change {
+            Some(change) => self.read_queues("WHERE number IN (SELECT queue FROM jobs WHERE change = ?)", [change])?,
+            None => self.read_queues("ORDER BY number DESC", [])?,
+        };
         Ok(queues.into_iter().filter(|(saved, _)| server.could_succeed(saved)).map(|(_, queue)| queue).collect())
     }
 
