@@ -1,5 +1,6 @@
 """A search that finds no copy says where the copies are, or that none remains."""
 import contextlib
+import json
 import sqlite3
 from types import SimpleNamespace
 
@@ -102,6 +103,25 @@ def test_a_link_is_advised_only_commands_that_it_can_run(t):
     contains(run("remove", link, "--queue", "q", job, "--yes").stderr, "(with the token in AUTH_TOKENS)")
     run("remove", t.address, "--queue", "mail", "a", "--yes")
     assert [row["id"] for row in undo(run("jobs", link, "--removed").stderr)] == [job]
+
+
+@on("bullmq", "bunqueue")
+def test_mcp_tells_the_copies_of_a_reused_id_apart(t):
+    def remove(version, *flags):
+        t.server.add("q", {"v": version}, jobId="u")
+        with Mcp("mcp", t.address, "--allow-changes", *flags) as mcp:
+            return mcp.call("remove_job", queue="q", id="u")[1]
+
+    changes = {version: json.loads(remove(version).partition("replay_add ")[2])["change"] for version in ("first", "second")}
+    contains(remove("third", "--no-save"), "none was made")
+    with Mcp("mcp", t.address, "--allow-changes") as mcp:
+        contains(mcp.call("replay_add", queue="q", id="u")[1], "may be older")
+        for version, change in changes.items():
+            contains(mcp.call("show_job", queue="q", id="u", change=change)[1], version)
+            listed = mcp.call("list_jobs", change=change)[1]
+            assert [known for known in changes.values() if known in listed] == [change]
+        contains(mcp.call("list_jobs", change="c0")[1], "The change has no saved copies")
+        assert not mcp.call("show_job", queue="q", id="u", change="c0")[0]
 
 
 @on("bullmq")

@@ -120,7 +120,7 @@ def test_mcp(pair):
         move()
         for tool, is_done in (("remove_job", False), ("list_jobs", True), ("remove_job", False)):
             result = mcp.call(tool, queue=t.queue, **({} if is_done else {"id": "order-1"}))
-            same((result[0], CHANGED in result[1]), (is_done, True))
+            same((result[0], CHANGED in result[1], result[1].count("until the MCP server is restarted")), (is_done, True, 1))
     assert is_untouched(t)
 
 

@@ -75,7 +75,7 @@ pub async fn replay(
                         "Add #{seq} created the last job with this ID. To replay that add{secret}:\n  {command}"
                     ));
                 } else if crate::removed::has_copy(archive, &args.queue, id) {
-                    note("The job was removed. To bring back its saved copy, put --removed before the ID.");
+                    note(format!("{} To bring it back, put --removed before the ID.", crate::removed::SAVED_COPY));
                 }
                 return Ok(code);
             }

@@ -12,6 +12,10 @@ use onceover_views::text::{shell, visible};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
+/// An ID can be reused, and the last job that had it may have no copy.
+pub const SAVED_COPY: &str =
+    "A removed job with this ID has a saved copy, which may be older than the job that you mean.";
+
 /// Selects copies, and checks those whose removal was interrupted. With a recorder, they can be brought back.
 pub async fn open(
     server: &AllQueues,

@@ -295,7 +295,7 @@ impl<'a> SavedSource<'a> {
         let LocalReplay { plan, mut summary, warnings } = LocalReplay::plan(&local, copy).await?;
         if let BrokerStatus::Listening { addr } = self.inspector.broker()?.status() {
             summary += &format!(
-                " Connect a {} worker to `{addr}`.",
+                " To run the job, a {} worker must be connected to `{addr}`.",
                 if local.system().is_on_redis() { "BullMQ or Bull" } else { "bunqueue" }
             );
         }

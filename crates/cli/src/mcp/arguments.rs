@@ -4,9 +4,9 @@
 
 use rmcp::model::{JsonObject, Tool};
 use serde_json::Value;
+use serde_json::value::RawValue;
+use std::collections::HashMap;
 
-/// The argument that holds JSON text. It also accepts the JSON value itself.
-const JSON_ARGUMENT: &str = "data";
 /// The largest integer that a JSON number represents exactly.
 const EXACT_INTEGER_MAX: f64 = 9_007_199_254_740_991.0;
 /// Characters of an unknown argument's name that an error repeats.
@@ -27,6 +27,20 @@ pub fn portable(schema: &JsonObject) -> JsonObject {
     schema
 }
 
+/// Returns a tool call whose `data` argument is a JSON value with that value as text. The SDK would round its numbers.
+pub fn with_data_as_text(message: &RawValue) -> Option<Value> {
+    let mut data = message;
+    for name in ["params", "arguments", "data"] {
+        data = serde_json::from_str::<HashMap<String, &RawValue>>(data.get()).ok()?.remove(name)?;
+    }
+    let mut call: Value = serde_json::from_str(message.get()).ok()?;
+    if call["method"] != "tools/call" || data.get() == "null" || data.get().starts_with('"') {
+        return None;
+    }
+    call["params"]["arguments"]["data"] = data.get().into();
+    Some(call)
+}
+
 /// Returns the arguments in the types of the tool's portable schema, or an error that names the argument.
 pub fn normalize(tool: &Tool, arguments: JsonObject) -> Result<JsonObject, String> {
     let none = JsonObject::new();
@@ -44,7 +58,7 @@ pub fn normalize(tool: &Tool, arguments: JsonObject) -> Result<JsonObject, Strin
         };
         let is_omitted = value.is_null() || (value == "" && property["type"] != "string");
         if !is_omitted {
-            let converted = convert(&name, property["type"].as_str(), value);
+            let converted = convert(property["type"].as_str(), value);
             normalized.insert(name.clone(), converted.map_err(|expected| format!("{name} must be {expected}."))?);
         }
     }
@@ -55,10 +69,9 @@ pub fn normalize(tool: &Tool, arguments: JsonObject) -> Result<JsonObject, Strin
 }
 
 /// Converts a value to a JSON Schema type. The error describes what was expected.
-fn convert(name: &str, kind: Option<&str>, value: Value) -> Result<Value, &'static str> {
+fn convert(kind: Option<&str>, value: Value) -> Result<Value, &'static str> {
     let text = match &value {
         Value::String(text) => Some(text.clone()),
-        _ if name == JSON_ARGUMENT => Some(value.to_string()),
         Value::Number(number) if number.is_f64() => {
             number.as_f64().filter(|number| number.abs() <= EXACT_INTEGER_MAX).map(|number| number.to_string())
         }

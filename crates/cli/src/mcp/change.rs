@@ -5,6 +5,7 @@ use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::mcp::McpServer;
 use crate::mcp::guard::{Guard, with_warnings};
 use crate::mcp::response::{self, Response, error_message};
+use crate::removed::SAVED_COPY;
 use onceover_actions::jobs::{self, CompletedJobs};
 use onceover_actions::keys::{self, DeferredAdd};
 use onceover_actions::saved::text::forecast;
@@ -52,7 +53,7 @@ pub struct ReplayArgs {
     add: Option<u64>,
     /// Instead of id or add: the ID of a removed job to bring back from its saved copy.
     removed: Option<String>,
-    /// Instead of id or add: the ID of a change, to bring back all jobs that it removed.
+    /// Instead of id or add: the ID of a change, to bring back all jobs that it removed, or with removed only that one.
     change: Option<String>,
     /// With removed or change: also add jobs that were already brought back, so their work may run twice. Needs a preview's plan.
     #[serde(default)]
@@ -177,7 +178,7 @@ async fn replay(server: &McpServer, named: NamedQueue, args: &ReplayArgs) -> Res
                 && let Err(ActionError::Refused(missing)) = jobs::find(&named.backend, &named.queue, id).await
             {
                 return Err(format!(
-                    "{missing} The job was removed. To bring back its saved copy, pass the ID as removed."
+                    "{missing} {SAVED_COPY} To check it, call show_job with removed. To bring it back, pass the ID as removed."
                 ));
             }
             let job = find(&named, id, &args.guard).await?;

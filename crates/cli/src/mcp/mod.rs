@@ -207,12 +207,17 @@ impl ServerHandler for Session {
             let mut texts: Vec<String> =
                 result.content.iter().filter_map(|block| Some(block.as_text()?.text.clone())).collect();
             // An assistant does not see stderr, and a warning can mean that a list is incomplete.
+            let backend = self.server.lock().await.as_ref().map(|server| Arc::clone(&server.backend));
+            let mut warnings = Vec::new();
             if tool.annotations.as_ref().is_some_and(|hints| hints.read_only_hint == Some(true)) {
-                let mut warnings =
-                    self.server.lock().await.as_ref().map(|server| server.backend.warnings()).unwrap_or_default();
-                warnings.extend(self.has_server_changed.load(Ordering::Relaxed).then(|| SERVER_CHANGED.to_owned()));
-                texts.extend(warnings.iter().map(|warning| format!("Warning: {warning}")));
+                warnings.extend(backend.iter().flat_map(|backend| backend.warnings()));
             }
+            let has_server_changed = self.has_server_changed.load(Ordering::Relaxed)
+                || backend.is_some_and(|backend| backend.has_server_changed());
+            if has_server_changed && !texts.iter().any(|text| text == SERVER_CHANGED) {
+                warnings.push(SERVER_CHANGED.to_owned());
+            }
+            texts.extend(warnings.iter().map(|warning| format!("Warning: {warning}")));
             result.content = vec![ContentBlock::text(size::limit(terminal::escape(&texts.join("\n"))))];
         }
         Ok(response)

@@ -72,6 +72,8 @@ pub struct JobsArgs {
     /// Return removed jobs instead, from their saved copies or a broker's add log.
     #[serde(default)]
     removed: bool,
+    /// Return only the jobs that the change with this ID removed. Implies removed.
+    change: Option<String>,
     /// Return only jobs that match this filter, such as `name:send error:*smtp* added:today`. Terms are words, field:value or -field:value.
     #[serde(default)]
     filter: String,
@@ -88,6 +90,8 @@ pub struct JobArgs {
     /// Return the record of a removed job with this ID.
     #[serde(default)]
     removed: bool,
+    /// Return the copy that the change with this ID saved, instead of the newest one. Implies removed.
+    change: Option<String>,
 }
 
 #[derive(Deserialize, schemars::JsonSchema)]
@@ -186,11 +190,12 @@ impl McpServer {
         annotations(read_only_hint = true)
     )]
     async fn list_jobs(&self, Parameters(args): Parameters<JobsArgs>) -> Response {
+        let change = args.change.filter(|change| !change.is_empty());
         let state = args.state.map(|state| parse_state("state", &state.trim().to_lowercase())).transpose()?;
         let query = JobsQuery {
             states: state.into_iter().collect(),
             skip_data: true,
-            removed: args.removed,
+            removed: args.removed || change.is_some(),
             ..JobsQuery::default()
         };
         let text = SearchText { words: vec![args.words], filter: args.filter };
@@ -199,8 +204,10 @@ impl McpServer {
             Some(matched) => format!("{}, {matched}", response::job(job)),
             None => response::job(job),
         };
-        let jobs = matcher.list_any(&self.backend, &self.archive, args.queue.as_deref(), query, None).await;
-        list(jobs.map_err(error_message)?, args.range, |_: &Job| true, write).await
+        let queue = args.queue.as_deref();
+        let jobs = matcher.list_any(&self.backend, &self.archive, queue, query, change.clone()).await;
+        let text = list(jobs.map_err(error_message)?, args.range, |_: &Job| true, write).await?;
+        Ok(crate::removed::explain_change(&self.archive, queue, change).map_err(error_message)?.unwrap_or(text))
     }
 
     #[tool(
@@ -209,6 +216,9 @@ impl McpServer {
         annotations(read_only_hint = true)
     )]
     async fn show_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
+        if let Some(change) = args.change.filter(|change| !change.is_empty()) {
+            return self.show_copy(args.queue, args.id, change).await;
+        }
         if args.removed {
             let (jobs, notes) = crate::removed::find(&self.backend, &self.archive, &args.queue, &args.id)
                 .await

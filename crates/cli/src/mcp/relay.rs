@@ -2,8 +2,10 @@
 //!
 //! Protocol version 2025-03-26 requires batches. The SDK gets their messages one by one, and its responses are collected here.
 
+use crate::mcp::arguments::with_data_as_text;
 use rmcp::model::{ClientJsonRpcMessage, ErrorData};
 use rmcp::transport::async_rw::DEFAULT_MAX_LINE_LENGTH;
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use std::io::{self, BufRead, Read};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, DuplexStream};
@@ -68,10 +70,21 @@ fn unpack(line: Vec<u8>, events: &mut Vec<Event>) -> Vec<u8> {
         return Vec::new();
     }
     match serde_json::from_slice::<Value>(text) {
-        Ok(Value::Array(messages)) if !messages.is_empty() => unpack_batch(&messages, events),
+        Ok(Value::Array(mut messages)) if !messages.is_empty() => {
+            let texts: Vec<&RawValue> = serde_json::from_slice(text).unwrap_or_default();
+            for (message, text) in messages.iter_mut().zip(texts) {
+                if let Some(call) = with_data_as_text(text) {
+                    *message = call;
+                }
+            }
+            unpack_batch(&messages, events)
+        }
         Ok(message) => {
             events.extend(cancellation(&message));
-            line
+            match serde_json::from_slice(text).ok().and_then(with_data_as_text) {
+                Some(call) => format!("{call}\n").into_bytes(),
+                None => line,
+            }
         }
         Err(error) => {
             events.push(Event::Invalid(ErrorData::parse_error(format!("Parse error: {error}"), None)));

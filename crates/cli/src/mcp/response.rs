@@ -140,9 +140,11 @@ pub fn job_detail(mut detail: JobDetail) -> Response {
     let mut text = Vec::new();
     as_text(&mut text, &detail).map_err(|error| error.to_string())?;
     let is_complete = detail.not_loaded().is_empty();
-    let hint =
-        "\nLarge values are truncated or not loaded. `onceoverd jobs --queue QUEUE --id ID` prints them in full.";
-    Ok(String::from_utf8_lossy(&text).into_owned() + if is_complete { "" } else { hint })
+    let removed = if detail.job.removed_at.is_some() { " --removed" } else { "" };
+    let hint = format!(
+        "\nLarge values are truncated or not loaded. `onceoverd jobs ADDRESS --queue QUEUE --id ID{removed}` prints them in full."
+    );
+    Ok(String::from_utf8_lossy(&text).into_owned() + if is_complete { "" } else { &hint })
 }
 
 fn truncated(mut text: String, max_bytes: usize) -> String {

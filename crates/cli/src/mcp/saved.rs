@@ -1,11 +1,12 @@
-//! Brings back saved jobs, and reports those that a tool has saved.
+//! Shows and brings back saved jobs, and reports those that a tool has saved.
 
 use crate::mcp::McpServer;
 use crate::mcp::guard::{Guard, with_warnings};
-use crate::mcp::response::{Response, error_message};
+use crate::mcp::response::{Response, error_message, job_detail};
 use crate::{removed, saved};
-use onceover_actions::saved::{BringBack, text};
+use onceover_actions::saved::{BringBack, detail, text};
 use onceover_args::saved::SavedOptions;
+use onceover_backend::saved::CopyStore;
 use serde_json::json;
 
 impl McpServer {
@@ -34,6 +35,16 @@ impl McpServer {
         }
     }
 
+    /// Describes the copy of a job that one change has saved.
+    pub(super) async fn show_copy(&self, queue: String, id: String, change: String) -> Response {
+        let missing = format!("{} Check the change's ID.", removed::not_found(&queue, &id));
+        let options =
+            SavedOptions { queue: Some(queue), id: Some(id), change: Some(change), ..SavedOptions::default() };
+        let copies = removed::open(&self.backend, &self.archive, &options, None).await.map_err(error_message)?;
+        let copy = copies.newest().map_err(error_message)?.ok_or(missing)?;
+        Ok(with_warnings(&job_detail(detail(&copy))?, text::notes(&copy).as_slice()))
+    }
+
     /// Appends how to bring back what this call has deleted.
     pub(super) fn with_receipt(&self, mut response: String) -> String {
         match onceover_actions::saved::last_saved(&self.archive) {
@@ -43,6 +54,9 @@ impl McpServer {
                 response.extend(text::tied_note(&self.archive).map(|tied| format!("\n{tied}")));
             }
             Some((_, false)) => response += "\nA copy was saved. To read it, call show_job with removed.",
+            None if self.archive.retention().is_none() && self.archive.receipt().applied > 0 => {
+                response += "\nSaved copies are turned off, so none was made.";
+            }
             None => {}
         }
         with_warnings(&response, text::receipt_warning(&self.archive.receipt()).as_slice())
