@@ -79,7 +79,7 @@ pub async fn data(connection: &Connection, name: &str, part: JobPart) -> Result<
         JobPart::Errors if detail.errors.is_empty() => detail.job.error.into_iter().collect(),
         JobPart::Errors => detail.errors,
         JobPart::Logs => detail.logs,
-        JobPart::Record => vec![record(&detail).to_string().into()],
+        JobPart::Record => vec![record(&detail).into()],
     };
     let text = values.iter().map(Content::known_text).collect::<Vec<_>>().join("\n");
     Ok(Text { bytes: text.len() as u64, text, complete: true })

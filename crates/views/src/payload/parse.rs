@@ -43,8 +43,8 @@ pub fn parse(text: &str, base: Option<&[u8]>) -> Result<Vec<u8>, ParseError> {
     read(text, base, None)
 }
 
-/// Parses the payload of an add. Unlike [`parse`], it keeps integers beyond 64 bits as long integers, so the result must go through
-/// the decoder.
+/// Parses a payload for an add or for display. Unlike [`parse`], it keeps integers beyond 64 bits as long integers, so the result
+/// must go through the decoder before it is stored.
 ///
 /// # Errors
 /// As for [`parse`].

@@ -12,6 +12,7 @@ use onceover_views::rows::values::payload_text;
 use onceover_views::text::content::text_or_size;
 use onceover_views::text::words::count;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// The fields that a job's record includes.
 pub const RECORD_FIELDS: [JobField; 5] =
@@ -84,7 +85,7 @@ pub fn text(value: &Content) -> Text {
     let Content::Loaded(json) = value else {
         return Text { text: value.known_text().to_owned(), bytes: value.bytes().unwrap_or(0), complete: false };
     };
-    match payload::parse(json, None) {
+    match payload::parse_exact(json, None) {
         Ok(data) => Text { bytes: json.len() as u64, ..payload_text(&data, data.len()) },
         Err(_) => {
             let end = json.floor_char_boundary(TEXT_BYTES_MAX);
@@ -106,7 +107,7 @@ fn part_of(field: JobField) -> JobPart {
 
 /// Returns the job's record, marked as incomplete if it has placeholders for large values.
 fn raw(detail: &JobDetail) -> Text {
-    let mut raw = text(&record(detail).to_string().into());
+    let mut raw = text(&record(detail).into());
     for (_, bytes) in detail.not_loaded().into_iter().filter(|(field, _)| RECORD_FIELDS.contains(field)) {
         raw.bytes += bytes.unwrap_or(0);
         raw.complete = false;
@@ -187,14 +188,35 @@ fn logs(job: &JobDetail) -> Vec<LogLine> {
         .collect()
 }
 
-/// Builds the raw record that the UI displays.
-pub fn record(detail: &JobDetail) -> Value {
+/// Builds the raw record that the UI displays, as JSON. Stored values keep their text, so no number is rounded.
+pub fn record(detail: &JobDetail) -> String {
     let job = &detail.job;
-    json!({
+    let facts = json!({
         "id": job.id, "name": job.name, "queue": job.queue.to_string(), "state": job.state.as_str(), "key": job.key,
         "attempts": job.attempts, "addedAt": job.added_at, "runsAt": job.runs_at, "startedAt": job.started_at,
-        "endedAt": job.finished_at, "worker": detail.worker, "progress": detail.progress.as_ref().map(parsed),
-        "options": parsed(&detail.options), "data": parsed(&job.data), "result": detail.result.as_ref().map(parsed),
+        "endedAt": job.finished_at, "worker": detail.worker,
         "errors": detail.errors.iter().map(text_or_size).collect::<Vec<_>>(),
-    })
+    });
+    let mut fields = BTreeMap::new();
+    for (name, value) in facts.as_object().into_iter().flatten() {
+        fields.insert(name.as_str(), value.to_string());
+    }
+    for (name, value) in [
+        ("progress", detail.progress.as_ref()),
+        ("options", Some(&detail.options)),
+        ("data", Some(&job.data)),
+        ("result", detail.result.as_ref()),
+    ] {
+        fields.insert(name, value.map_or_else(|| "null".to_owned(), exact_json));
+    }
+    let fields: Vec<String> = fields.iter().map(|(name, value)| format!("\"{name}\":{value}")).collect();
+    format!("{{{}}}", fields.join(","))
+}
+
+/// Works like [`parsed`], but returns the original text.
+fn exact_json(value: &Content) -> String {
+    match (parsed(value), value.text()) {
+        (parsed, Some(json)) if !parsed.is_null() => json.to_owned(),
+        (parsed, _) => parsed.to_string(),
+    }
 }

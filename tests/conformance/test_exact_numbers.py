@@ -1,0 +1,37 @@
+"""No front end rounds a long integer in a JSON payload."""
+import json
+
+import pytest
+
+from conformance.test_saved_jobs import EXACT, in_queue, on, run
+from kit.assertions import contains
+from kit.mcp import Mcp
+
+pytestmark = pytest.mark.usefixtures("shared_files")
+DIGITS = "12345678901234567890123"
+
+
+@on("bullmq")
+@pytest.mark.parametrize("template", ["{}", "[{}]"], ids=["single", "batch"])
+def test_mcp_sends_an_object_as_it_was_written(t, template):
+    params = {"name": "replay_add", "arguments": {"queue": "q", "id": t.server.add("q"), "data": "DATA"}}
+    call = json.dumps({"jsonrpc": "2.0", "id": 9, "method": "tools/call", "params": params}).replace('"DATA"', EXACT)
+    with Mcp("mcp", t.address, "--allow-changes") as mcp:
+        print(template.format(call), file=mcp.process.stdin, flush=True)
+        contains(mcp.process.stdout.readline(), "Created job `2`")
+    assert t.server.redis("HGET", "bull:q:2", "data") == EXACT
+
+
+@on("bullmq")
+def test_the_drawer_shows_every_digit(t):
+    job = t.server.add("q")
+    t.server.redis("HSET", f"bull:q:{job}", "data", EXACT)
+    t.connect()
+    detail = t.rpc("job", id=f"q/{job}")
+    texts = [detail["data"], detail["raw"], t.rpc("jobData", id=f"q/{job}", part="record", plain=True)]
+    run(*in_queue(t, "remove", job, "--yes"))
+    [row] = t.rpc("jobs", removed="only", limit=1)["rows"]
+    copy = t.rpc("savedCopy", id=row["removed"]["copy"]["id"])
+    for text in [*texts, copy["data"], copy["raw"]]:
+        contains(text["text"], DIGITS)
+    assert json.loads(texts[2]["text"])["data"] == json.loads(EXACT)
