@@ -49,6 +49,21 @@ def test_whole_slice(display, data):
         app.window.picture(os.path.join(PICTURES, "adds.png"))
 
 
+def test_copying_a_payload(display, data):
+    """WebKit allows a write to the clipboard only during a click, and the payload arrives later"""
+    with App(display, data, reserve_port()) as app:
+        app.connect()
+        app.add("emails", "order-1", {"to": "ada"})
+        app.show("jobs")
+        app.window.click(at("jobs.row"))
+        app.window.click(at("jobs.data.copy"))
+        app.window.expect_text(at("toast"), "Copied the payload")
+        app.window.run("addEventListener('paste', (event) => (window.pasted = event.clipboardData.getData('text')))")
+        app.window.click('input[type="search"], input[type="text"]')
+        app.window.press("Control+v")
+        same(json.loads(until("the text is pasted", lambda: app.window.run("return window.pasted"))), {"to": "ada"})
+
+
 def test_remote_connection(display, data):
     """a remote Onceover is saved, refuses changes until they are allowed, and its changes are in the activity log"""
     with Broker(env={"AUTH_TOKENS": "t0ken"}) as remote, remote.connect() as wire:

@@ -6,6 +6,7 @@
   import { plural } from '../lib/format';
   import { ask, live } from '../lib/live.svelte';
   import { LOCAL, route } from '../lib/route.svelte';
+  import { runningChanges } from '../lib/runningChange.svelte';
   import { setSetting, settings } from '../lib/settings.svelte';
   import { toasts } from '../lib/toasts.svelte';
   import { theHost } from '../platform';
@@ -30,7 +31,8 @@
     clients = local?.counts.clients ?? 0;
     isEphemeral = local?.clockOffsetMs !== undefined;
     if (settings.closing === 'keep' && canKeep) await leave(true);
-    else if (clients === 0 && (settings.closing === 'quit' || !canKeep)) await leave(false);
+    else if (clients === 0 && runningChanges.count === 0 && (settings.closing === 'quit' || !canKeep))
+      await leave(false);
     else open = true;
   }
 
@@ -51,6 +53,11 @@
   testid="closing"
   focus={() => cancel?.focus()}
 >
+  {#if runningChanges.count > 0}
+    <p data-testid="closing.running">
+      A change is still running. If you quit, it stops partway, and the activity log shows how far it got.
+    </p>
+  {/if}
   <p class="t2">
     {#if clients > 0}{plural(clients, 'client')}
       {clients === 1 ? 'is' : 'are'} connected. If you stop the broker, client requests will fail until it restarts.

@@ -226,7 +226,12 @@
 
   function keydown(event: KeyboardEvent) {
     // The key after G names a screen; here it would move, or act on the row.
-    if (inChord() || (event.target as HTMLElement).closest('button, a, input')) return;
+    if (inChord()) return;
+    const control = (event.target as HTMLElement).closest('button, a, input');
+    if (control) {
+      if (control.matches('[role="checkbox"]') && !p.stale && pressOnSelected(event)) consume(event);
+      return;
+    }
     const row = isEntering ? undefined : p.rows[activeIndex];
     const ctrl = event.ctrlKey || event.metaKey;
     const plain = !ctrl && !event.altKey;
@@ -236,6 +241,10 @@
     else if (plain && move(event)) void 0;
     else if (select(event, row)) void 0;
     else if (!pressOnSelected(event) && !pressOnCurrentRow(event)) return;
+    consume(event);
+  }
+
+  function consume(event: KeyboardEvent) {
     event.preventDefault();
     event.stopPropagation();
   }

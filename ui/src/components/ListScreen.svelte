@@ -2,7 +2,7 @@
   item are in the address. Rows stand still while somebody chooses; what came meanwhile is counted, not shown. -->
 <script lang="ts" generics="Row, P extends ListPage<Row>">
   import { untrack, type Snippet } from 'svelte';
-  import { copyText } from '../lib/actions';
+  import { copyLoadingText, copyText, said } from '../lib/actions';
   import { second } from '../lib/clock.svelte';
   import { ColumnChoice } from '../lib/columns.svelte';
   import type { FilterField } from '../lib/filter';
@@ -49,7 +49,7 @@
     rowAttrs: (row: Row) => Record<string, string | number | undefined>;
     nameOf: (row: Row) => string;
     /** What Ctrl C copies, and what that is. */
-    copies: (row: Row) => [text: string, what: string] | Promise<[text: string, what: string]>;
+    copies: (row: Row) => [text: string | Promise<string>, what: string];
     actions: RowAction<Row>[];
     /** What the selected rows are, for the bar below them. */
     describe?: (rows: Row[]) => string;
@@ -251,8 +251,8 @@
   }
 
   async function copyRow(row: Row) {
-    const [text, what] = await p.copies(row);
-    await copyText(text, what);
+    const [text, what] = p.copies(row);
+    await said(typeof text === 'string' ? copyText(text, what) : copyLoadingText(text, what));
   }
 
   const noItem = () => Object.fromEntries((p.itemParams ?? []).map((name) => [name, '']));

@@ -4,7 +4,7 @@
 <script lang="ts">
   import type { Text } from '../bindings/Text';
   import Highlighted from '../controls/Highlighted.svelte';
-  import { copyText } from '../lib/actions';
+  import { copyLoadingText } from '../lib/actions';
   import { saveFile } from '../lib/export';
   import { bytes } from '../lib/format';
   import CopyButton from './CopyButton.svelte';
@@ -55,11 +55,6 @@
     if (got !== null) loaded = { of: text, text: got };
   }
 
-  async function copy() {
-    const got = await get(true);
-    if (got !== null) await copyText(got, what);
-  }
-
   async function save() {
     const got = await get(true);
     if (got !== null) await saveFile(file, [got], 'application/json');
@@ -91,7 +86,7 @@
           aria-label="Copy {what}"
           disabled={busy}
           data-testid="{testid}.copy"
-          onclick={() => void copy()}><Icon name="copy" /></button
+          onclick={() => void copyLoadingText(get(true), what)}><Icon name="copy" /></button
         >
       {/if}
     </span>

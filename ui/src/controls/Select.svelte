@@ -28,6 +28,9 @@
     onchange,
   }: Props = $props();
 
+  /** The button's tooltip would cover the first option. */
+  let isOpen = $state(false);
+
   /** bits-ui takes an empty string to mean no selection, so every value gets a prefix. */
   const encode = (raw: Value): string => `=${raw}`;
   const items = $derived(
@@ -43,12 +46,12 @@
   }
 </script>
 
-<Select.Root type="single" {items} {disabled} loop bind:value={() => encode(value), choose}>
+<Select.Root type="single" {items} {disabled} loop bind:open={isOpen} bind:value={() => encode(value), choose}>
   <Select.Trigger
     class="btn select-button"
     role="combobox"
     aria-label={label}
-    title={text}
+    title={isOpen ? undefined : text}
     style={width && `width: ${width}`}
     data-testid={testid}
     data-value={value}

@@ -106,6 +106,27 @@ export async function copyText(text: string, what: string): Promise<void> {
   toasts.done(`Copied ${what}.`);
 }
 
+/**
+ * Copies a text that is still loading, unless it turns out to be null. WebKit allows a write only during the click or key
+ * press, so the write starts at once.
+ */
+export async function copyLoadingText(loading: Promise<string | null>, what: string): Promise<void> {
+  const blob = loading.then((text) => {
+    if (text === null) throw new Error('There is nothing to copy.');
+    return new Blob([text], { type: 'text/plain' });
+  });
+  // A browser without this API never reads the promise.
+  blob.catch(() => undefined);
+  try {
+    await navigator.clipboard.write([new ClipboardItem({ 'text/plain': blob })]);
+  } catch {
+    const text = await loading;
+    if (text !== null) await copyText(text, what);
+    return;
+  }
+  if ((await loading) !== null) toasts.done(`Copied ${what}.`);
+}
+
 function copyBySelection(text: string): boolean {
   const area = document.createElement('textarea');
   area.value = text;
@@ -159,5 +180,10 @@ function copiesOffer({ savedChange: change, canBringBack }: ActionResult, target
   if (!change) return null;
   const show = () => goAt(target, 'jobs', { state: 'removed', change });
   if (canBringBack === false) return { label: 'Show removed jobs', run: show, change };
-  return { label: BRING_BACK, run: () => (target === currentTarget() ? bringBack(change) : show()), change };
+  return {
+    label: BRING_BACK,
+    run: () => (target === currentTarget() ? bringBack(change) : show()),
+    change,
+    undoes: true,
+  };
 }

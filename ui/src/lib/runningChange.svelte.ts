@@ -5,6 +5,9 @@ import { toasts } from './toasts.svelte';
 
 const POLL_MS = 700;
 
+/** Counts the confirmed changes that have not finished. */
+export const runningChanges = $state({ count: 0 });
+
 export class RunningChange {
   isStopping = $state(false);
   private progress = $state('');
@@ -16,7 +19,9 @@ export class RunningChange {
     private readonly plan: string,
     private readonly target: Target,
     private readonly isDialogClosed: () => boolean,
-  ) {}
+  ) {
+    runningChanges.count += 1;
+  }
 
   get status(): string {
     return this.isStopping ? `${this.progress} Stopping after the current step…` : this.progress;
@@ -28,6 +33,7 @@ export class RunningChange {
   }
 
   end(): void {
+    runningChanges.count -= 1;
     clearInterval(this.timer);
     if (this.toast !== undefined) toasts.close(this.toast);
   }

@@ -8,6 +8,8 @@ export interface ToastOffer {
   run: () => void;
   /** The change that the offer concerns. Toasts about different changes are not merged. */
   change?: string;
+  /** Whether the offer opens the preview of an undo, so that the key Z finds it. */
+  undoes?: boolean;
 }
 
 export interface Toast {
@@ -106,7 +108,7 @@ class Toasts {
 
   /** Undoes the newest thing that can be undone. */
   undoLast(): boolean {
-    const toast = this.list.filter((t) => t.undo).at(-1);
+    const toast = this.list.filter((t) => t.undo || t.offer?.undoes).at(-1);
     if (toast) this.take(toast.id);
     return toast !== undefined;
   }

@@ -195,10 +195,7 @@
     'data-queue': row.queue,
   })}
   nameOf={addName}
-  copies={async (row) => {
-    const { idText, jobId, seq } = await uncut(row);
-    return [idText || jobId || String(seq), 'the ID'];
-  }}
+  copies={(row) => [uncut(row).then(({ idText, jobId, seq }) => idText || jobId || String(seq)), 'the ID']}
   actions={ADD_ACTIONS}
   entries={!hasLog
     ? []

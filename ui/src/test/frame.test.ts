@@ -4,6 +4,8 @@ import { cleanup, render, screen, waitFor } from '@testing-library/svelte';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
 import { live } from '../lib/live.svelte';
+import { LOCAL } from '../lib/route.svelte';
+import { RunningChange } from '../lib/runningChange.svelte';
 import { setSetting } from '../lib/settings.svelte';
 import { HostError, type Shell, type ShellReply } from '../platform';
 import { FakeHost } from './fakeHost';
@@ -94,6 +96,20 @@ it('asks before it closes while clients are connected, and remembers the answer'
   await waitFor(() => expect(shell.asked).toEqual(['closing', 'leave true']));
   shell.close();
   await waitFor(() => expect(shell.asked).toEqual(['closing', 'leave true', 'closing', 'leave true']));
+});
+
+it('asks before it quits during a change', async () => {
+  const shell = new FakeShell({ canKeep: false, log: [] });
+  Object.assign(host, { shell });
+  host.handlers.overview = () => overview({ counts: { ...overview().counts, clients: 0 } });
+  render(App);
+  await waitFor(() => expect(live.overview?.counts.clients).toBe(0));
+  const change = new RunningChange('Remove 7 jobs?', 'p1', LOCAL, () => false);
+  shell.close();
+  await screen.findByTestId('closing.running');
+  change.end();
+  await waitFor(() => expect(screen.queryByTestId('closing.running')).toBeNull());
+  expect(shell.asked).toEqual(['closing']);
 });
 
 it('quits without a word when nobody is connected and nothing could bring the window back', async () => {

@@ -144,6 +144,22 @@ it('a shortcut applies to the selected rows, and not to the active row', async (
   ]);
 });
 
+it('a shortcut works while the box that selects all rows has the focus', async () => {
+  const { user } = await open();
+  await user.click(screen.getByTestId('table.checkAll'));
+  await user.keyboard('{Delete}');
+  await screen.findByTestId('jobs.bulk.dialog');
+  expect(host.sent('jobsPreview')).toMatchObject([{ action: 'remove' }]);
+});
+
+it('Z opens the preview that brings back the last removal', async () => {
+  host.handlers.bulkJobs = () => done('Removed 1 job.', { savedChange: 'c1' });
+  const user = await confirmRemoval();
+  await screen.findByTestId('toast.offer');
+  await user.keyboard('z');
+  await waitFor(() => expect(host.sent('bringBackPreview')).toEqual([{ type: 'bringBackPreview', id: 'c1' }]));
+});
+
 it('the list takes the focus when the selection bar disappears', async () => {
   await confirmRemoval();
   await waitFor(() => expect(document.activeElement).toBe(screen.getByTestId('jobs.table')));
