@@ -1,5 +1,6 @@
 //! Values that can be too large to read with their row: payloads, results, errors and log lines.
 
+use crate::exact_json::parse_unrounded;
 use sha1::{Digest, Sha1};
 use std::borrow::Cow;
 
@@ -68,13 +69,14 @@ impl Content {
     }
 
     /// Returns whether both values are loaded and equal as JSON, which ignores spacing and the order of fields.
+    /// Values with a number that parsing would round must have the same text.
     pub fn is_same_json(&self, other: &Content) -> bool {
         let Some((first, second)) = self.text().zip(other.text()) else { return false };
         // Most payloads that differ have other digits or letters, which is cheaper to find than to parse them.
         let checksum = |text: &str| text.bytes().filter(u8::is_ascii_alphanumeric).map(u64::from).sum::<u64>();
         let may_be_same = checksum(first) == checksum(second) || first.contains('\\') || second.contains('\\');
-        let parse = |text: &str| text.parse::<serde_json::Value>().ok();
-        first == second || (may_be_same && parse(first).is_some_and(|first| Some(first) == parse(second)))
+        first == second
+            || (may_be_same && parse_unrounded(first).is_some_and(|first| Some(first) == parse_unrounded(second)))
     }
 
     /// Frees all but the first `max_bytes` of the text, and remembers the size.

@@ -1,5 +1,6 @@
 //! Compares payloads without their incidental fields: timestamps and trace IDs, which describe the add and not the work.
 
+use crate::exact_json::parse_unrounded;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -27,7 +28,7 @@ pub struct Essence {
 impl Essence {
     /// With `added_at`, a timestamp is incidental only if it is the time of the add. Returns `None` unless the text can be parsed exactly.
     pub fn of(json: &str, added_at: Option<i64>) -> Option<Essence> {
-        let mut rest: Value = json.parse().ok()?;
+        let mut rest = parse_unrounded(json)?;
         let mut removed = BTreeMap::new();
         if !strip(&mut rest, "", added_at, &mut removed) {
             return None;

@@ -38,6 +38,7 @@ mod copy_match;
 mod delete;
 mod deletions;
 mod error;
+pub mod exact_json;
 mod flow_reader;
 mod flow_replay;
 mod flows;

@@ -1,6 +1,7 @@
 //! The facts about a key that a server supplies, in the same form for every library.
 
 use crate::limits::HISTORY_ADDS_MAX;
+use onceover_backend::exact_json::parse_unrounded;
 use onceover_backend::record::Run;
 use onceover_backend::trace::{AddOptions, JobEvent, JobEventKind, KeyEnd, Library};
 use onceover_backend::{Add, Content, Job, JobState, System};
@@ -88,7 +89,7 @@ impl RecordedPayload {
 
     #[must_use]
     pub fn json(content: &Content) -> Option<RecordedPayload> {
-        content.text().map(|text| RecordedPayload::new(text.as_bytes(), || text.parse().ok()))
+        content.text().map(|text| RecordedPayload::new(text.as_bytes(), || parse_unrounded(text)))
     }
 
     fn new(bytes: &[u8], parse: impl FnOnce() -> Option<Value>) -> RecordedPayload {
