@@ -2,7 +2,9 @@
 import contextlib
 import json
 import sqlite3
+import subprocess
 from types import SimpleNamespace
+from urllib.error import HTTPError
 
 import pytest
 
@@ -10,6 +12,7 @@ from attach.servers import Program
 from conformance.drivers import TOKEN, BullMq, Bunqueue
 from conformance.test_saved_jobs import in_queue, on, rows, run, undo
 from kit.assertions import contains
+from kit.broker import program
 from kit.mcp import Mcp
 
 pytestmark = pytest.mark.usefixtures("shared_files")
@@ -136,3 +139,16 @@ def test_reports_name_the_password_that_their_commands_omit(t):
 def test_a_server_url_in_place_of_a_job_id_gets_a_warning(broker):
     removal = run("remove", "--port", broker.port, "--queue", "q", f"redis://127.0.0.1:{broker.port}", "--yes", code=3)
     contains(removal.stderr, "The command goes to the local broker")
+
+
+@pytest.mark.parametrize("queue", ["mail", "mail@bullmq"])
+def test_a_payload_that_the_add_log_lacks_is_never_returned_as_text(broker, queue):
+    command = [program(), "add", "--port", str(broker.port), queue, "--data", "-", "--yes", "--json"]
+    added = json.loads(subprocess.run(command, input=json.dumps("x" * 1_000_000), capture_output=True, text=True, check=True).stdout)
+    run("remove", "--port", broker.port, "--queue", queue, added["job"], "--yes", "--no-save")
+    [row] = broker.rpc({"type": "jobs", "removed": "only", "limit": 1})["rows"]
+    seq = row["removed"]["seq"]
+    data = broker.rpc({"type": "jobRecord", "id": f"removed:{seq}"})["data"]
+    assert (data["text"], data["complete"], data["bytes"] >= 1_000_000) == ("", False, True)
+    with pytest.raises(HTTPError, match="404"):
+        broker.rpc({"type": "addData", "seq": seq, "plain": True})

@@ -1,7 +1,7 @@
 //! Records one change, from its start to its outcome.
 
 use crate::change::{quoted, shortened};
-use crate::saved::Archive;
+use crate::saved::{Archive, Receipt};
 use crate::{ActivityLog, Change, Ending, Entry, Outcome, Server};
 use onceover_backend::Decision;
 use onceover_backend::saved::CopyStore;
@@ -102,6 +102,8 @@ impl Recording {
             _ => detail.as_deref().map(limit),
         };
         let receipt = self.archive.as_deref().map(Archive::receipt).unwrap_or_default();
+        let sentences: Vec<String> = detail.into_iter().chain(unsaved_jobs(&receipt).as_deref().map(limit)).collect();
+        let detail = (!sentences.is_empty()).then(|| sentences.join(" "));
         // A process that is killed cannot add the link later.
         let may_save = outcome == Outcome::Unconfirmed
             && matches!(change.verb.action, "remove" | "clean" | "drain" | "obliterate");
@@ -123,6 +125,20 @@ impl Recording {
         };
         self.log.write(entry, Arc::clone(&self.seq));
     }
+}
+
+/// Names the deleted jobs that should have had a copy. This entry may be their only trace.
+fn unsaved_jobs(receipt: &Receipt) -> Option<String> {
+    if receipt.unsaved == 0 {
+        return None;
+    }
+    let mut text = format!("Jobs deleted without a copy: {}", receipt.unsaved);
+    if !receipt.unsaved_ids.is_empty() {
+        let ids: Vec<String> = receipt.unsaved_ids.iter().map(|id| quoted(id)).collect();
+        let more = if (ids.len() as u64) < receipt.unsaved { ", …" } else { "" };
+        text += &format!(" ({}{more})", ids.join(", "));
+    }
+    Some(text + ".")
 }
 
 pub(crate) fn now() -> i64 {

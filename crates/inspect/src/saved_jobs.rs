@@ -114,6 +114,7 @@ pub(crate) fn add_receipt(result: &mut ActionResult, archive: &Archive) {
     let receipt = archive.receipt();
     result.saved_change = (receipt.saved > 0).then(|| archive.change.clone());
     result.can_bring_back = saved::last_saved(archive).map(|(_, can_return)| can_return);
+    result.lacks_copies = (receipt.unsaved > 0).then_some(true);
     let tied = if result.can_bring_back == Some(true) { saved::text::tied_note(archive) } else { None };
     result.detail = joined(result.detail.take().into_iter().chain(tied).chain(saved::text::receipt_warning(&receipt)));
 }

@@ -34,4 +34,8 @@ savedChange?: string,
 /**
  * False if those jobs can only be read, like the jobs of a flow.
  */
-canBringBack?: boolean, revision: number, };
+canBringBack?: boolean, 
+/**
+ * True if `detail` warns that jobs were deleted without copies.
+ */
+lacksCopies?: boolean, revision: number, };

@@ -226,12 +226,7 @@
 
   function keydown(event: KeyboardEvent) {
     // The key after G names a screen; here it would move, or act on the row.
-    if (inChord()) return;
-    const control = (event.target as HTMLElement).closest('button, a, input');
-    if (control) {
-      if (control.matches('[role="checkbox"]') && !p.stale && pressOnSelected(event)) consume(event);
-      return;
-    }
+    if (inChord() || belongsToControl(event)) return;
     const row = isEntering ? undefined : p.rows[activeIndex];
     const ctrl = event.ctrlKey || event.metaKey;
     const plain = !ctrl && !event.altKey;
@@ -241,12 +236,15 @@
     else if (plain && move(event)) void 0;
     else if (select(event, row)) void 0;
     else if (!pressOnSelected(event) && !pressOnCurrentRow(event)) return;
-    consume(event);
-  }
-
-  function consume(event: KeyboardEvent) {
     event.preventDefault();
     event.stopPropagation();
+  }
+
+  /** The box that selects all rows leaves its other keys to the list. */
+  function belongsToControl(event: KeyboardEvent): boolean {
+    const control = (event.target as HTMLElement).closest('button, a, input');
+    if (control?.matches('[role="checkbox"]')) return [' ', 'Enter', 'Tab'].includes(event.key);
+    return control !== null;
   }
 
   function pressOnSelected(event: KeyboardEvent): boolean {

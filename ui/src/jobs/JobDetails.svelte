@@ -3,6 +3,7 @@
   import { untrack } from 'svelte';
   import type { JobDetail } from '../bindings/JobDetail';
   import type { JobPart } from '../bindings/JobPart';
+  import type { Text } from '../bindings/Text';
   import type { JobRow } from '../bindings/JobRow';
   import CopyButton from '../components/CopyButton.svelte';
   import Drawer from '../components/Drawer.svelte';
@@ -47,6 +48,8 @@
   };
 
   const job = $derived(detail.value);
+  /** Whether a value of a removed job was too large for the add log. */
+  const isLost = (value: Text) => !!job?.row.removed && !value.complete && value.text === '';
   /** The section that each value of the URL's `tab` parameter opens. */
   const SECTIONS: Record<string, string> = {
     Flow: 'jobs.flowTree',
@@ -164,7 +167,13 @@
           {#if isEditing}
             <JobEditor {job} ondone={() => (editing.id = null)} />
           {:else}
-            <Payload text={job.data} what="the payload" testid="jobs.data" file="job-data.json" whole={whole('data')} />
+            <Payload
+              text={job.data}
+              what="the payload"
+              testid="jobs.data"
+              file="job-data.json"
+              whole={isLost(job.data) ? undefined : whole('data')}
+            />
           {/if}
           {#if job.result}
             <h3>Result</h3>
@@ -173,7 +182,7 @@
               what="the result"
               testid="jobs.result"
               file="job-result.json"
-              whole={whole('result')}
+              whole={isLost(job.result) ? undefined : whole('result')}
             />
           {/if}
           {@render large('errors', 'Errors', 'the errors')}

@@ -25,7 +25,7 @@
   {@const removal = rows[0]?.removed}
   {#if removal?.copy}
     <p>
-      A job with this ID was removed <Moment at={removal.at} ago />.
+      A job with this ID was removed <Moment at={removal.at} ago />. If the ID was reused, that can be an earlier job.
       <a class="link" data-testid="jobs.savedCopy" href={hrefTo('jobs', { state: REMOVED, open: removal.copy.id })}
         >Open the saved copy</a
       >

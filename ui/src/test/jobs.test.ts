@@ -144,12 +144,23 @@ it('a shortcut applies to the selected rows, and not to the active row', async (
   ]);
 });
 
-it('a shortcut works while the box that selects all rows has the focus', async () => {
-  const { user } = await open();
-  await user.click(screen.getByTestId('table.checkAll'));
-  await user.keyboard('{Delete}');
-  await screen.findByTestId('jobs.bulk.dialog');
-  expect(host.sent('jobsPreview')).toMatchObject([{ action: 'remove' }]);
+it.each([[[waiting]], [[active, waiting]]])(
+  'a shortcut works from the box that selects all rows (%#)',
+  async (rows) => {
+    host.handlers.jobs = () => jobsPage(rows);
+    const { user } = await open();
+    await user.click(screen.getByTestId('table.checkAll'));
+    await user.keyboard('{Delete}');
+    await waitFor(() => expect(host.sent('jobsPreview')).toMatchObject([{ action: 'remove' }]));
+  },
+);
+
+it('a result about jobs without copies stays until it is closed', async () => {
+  host.handlers.bulkJobs = () => done('Removed 1 job.', { detail: 'No copy was saved.', lacksCopies: true });
+  await confirmRemoval();
+  await waitFor(() =>
+    expect(toasts.list.at(-1)).toMatchObject({ stayMs: 0, text: 'Removed 1 job. No copy was saved.' }),
+  );
 });
 
 it('Z opens the preview that brings back the last removal', async () => {

@@ -15,17 +15,16 @@ use onceover_wire::long_integer::{exact_payload, for_each_rounded};
 
 /// Limits the text form of a payload. The frame decoder enforces the limit on the encoded payload.
 const DATA_TEXT_BYTES_MAX: usize = 30 * 1024 * 1024;
+const TOO_LARGE: &str =
+    "The payload was too large for the add log. Open the job that the add created, or that job's saved copy.";
 
 /// Returns the full payload of a logged add as editable text, or as plain JSON if `plain` is set. Fails with `NotFound`
 /// if the add is no longer in the log or its payload was not kept.
 pub async fn data_text(broker: &BrokerHandle, seq: u64, plain: bool) -> Result<Text, ApiError> {
     if let Some(add) = read_core(broker, move |core| core.add_log.get(seq)?.scripted().cloned()).await? {
         let data = add.data.clone().unwrap_or_default();
-        return Ok(Text {
-            complete: data.is_loaded(),
-            bytes: data.bytes().unwrap_or(0),
-            text: data.known_text().to_owned(),
-        });
+        let text = data.text().ok_or_else(|| not_found(TOO_LARGE.to_owned()))?.to_owned();
+        return Ok(Text { complete: true, bytes: text.len() as u64, text });
     }
     let data =
         read_core(broker, move |core| original_payload(core, seq)).await?.map_err(not_found)?.unwrap_or_default();

@@ -49,7 +49,7 @@ impl JobValues {
         }
     }
 
-    /// What the add log has not kept cannot be loaded later, so every value counts as complete.
+    /// A value that the add log has not kept is empty and incomplete, and cannot be loaded later.
     pub fn from_record(recorded: &RecordedJob, detail: &JobDetail) -> JobValues {
         let mut errors: Vec<JobError> = Vec::new();
         for run in &recorded.runs {
@@ -64,14 +64,13 @@ impl JobValues {
             errors.push(JobError { attempt, at: recorded.finished_at, message, stack: String::new() });
         }
         errors.reverse();
-        let complete = |value: &Content| {
-            let shown = text(&text_or_size(value).as_ref().into());
-            Text { complete: true, bytes: value.bytes().unwrap_or(shown.bytes), ..shown }
-        };
+        let missing = |value: &Content| Text { text: String::new(), ..text(value) };
+        let result =
+            |value: &Content| if value.is_loaded() { Text { complete: true, ..text(value) } } else { missing(value) };
         let values = JobValues::from_json(detail);
         JobValues {
-            data: if recorded.data.is_loaded() { values.data } else { complete(&recorded.data) },
-            result: recorded.result.as_ref().map(complete),
+            data: if recorded.data.is_loaded() { values.data } else { missing(&recorded.data) },
+            result: recorded.result.as_ref().map(result),
             errors,
             raw: Text { complete: true, ..values.raw },
             not_loaded: Vec::new(),
