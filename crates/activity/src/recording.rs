@@ -10,6 +10,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Characters of each text in an entry.
 const TEXT_CHARS_MAX: usize = 500;
+/// This many UUIDs fit in one text.
+const UNSAVED_IDS_MAX: usize = 10;
 const NO_RESULT: &str = "No result has been recorded. The change is still running, or was interrupted.";
 const REJECTED: &str =
     "The request was rejected. The reason is not recorded, because it could quote a payload or a secret.";
@@ -134,7 +136,7 @@ fn unsaved_jobs(receipt: &Receipt) -> Option<String> {
     }
     let mut text = format!("Jobs deleted without a copy: {}", receipt.unsaved);
     if !receipt.unsaved_ids.is_empty() {
-        let ids: Vec<String> = receipt.unsaved_ids.iter().map(|id| quoted(id)).collect();
+        let ids: Vec<String> = receipt.unsaved_ids.iter().take(UNSAVED_IDS_MAX).map(|id| quoted(id)).collect();
         let more = if (ids.len() as u64) < receipt.unsaved { ", …" } else { "" };
         text += &format!(" ({}{more})", ids.join(", "));
     }

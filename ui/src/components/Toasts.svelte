@@ -90,6 +90,9 @@
   .text {
     flex: 1;
     min-width: 0;
+    /* A long list of IDs must not push the buttons off the screen. */
+    max-height: 45vh;
+    overflow-y: auto;
     padding: 4px 0;
     overflow-wrap: anywhere;
   }
