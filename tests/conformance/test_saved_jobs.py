@@ -291,7 +291,8 @@ def test_jobs_that_cannot_be_saved_are_counted_and_removed(t, tmp_path):
     run(*clean, ONCEOVER_SAVED_JOBS_MB="1")
     large = t.server.add("q", {"text": "y" * 600_000})
     small = t.server.add("q")
-    contains(run(*clean, ONCEOVER_SAVED_JOBS_MB="1").stderr, "1 job cannot be saved", f"No copy was saved of 1 removed job: `{large}`.")
+    output = run(*clean, ONCEOVER_SAVED_JOBS_MB="1").stderr
+    contains(output, "1 job cannot be saved", "No copy was saved of 1 removed job", f"Not saved: `{large}`.")
     assert [entry.get("detail") for entry in rows("activity")] == [f'Jobs deleted without a copy: 1 (`{large}`).', None]
     foreign = tmp_path / "notes.txt"
     foreign.write_text("my notes")

@@ -1,3 +1,5 @@
+//! Tests the detection of rounded numbers, and the comparisons that rely on it.
+
 use super::parse_unrounded;
 use crate::Content;
 use crate::incidental::Essence;

@@ -61,11 +61,10 @@ pub fn receipt_warning(receipt: &Receipt) -> Option<String> {
         ));
     }
     if let Some(cause) = &receipt.cause {
-        let ids = match &receipt.unsaved_ids[..] {
-            [] => String::new(),
-            ids => format!(": {}", listed_ids(ids, receipt.unsaved)),
-        };
-        sentences.push(format!("No copy was saved of {}{ids}. {cause}", plural(receipt.unsaved, "removed job")));
+        sentences.push(format!("No copy was saved of {}. {cause}", plural(receipt.unsaved, "removed job")));
+    }
+    if !receipt.unsaved_ids.is_empty() {
+        sentences.push(format!("Not saved: {}.", listed_ids(&receipt.unsaved_ids, receipt.unsaved)));
     }
     joined(sentences)
 }
