@@ -12,6 +12,7 @@ use onceover_actions::saved::text::forecast;
 use onceover_actions::{ActionError, adds};
 use onceover_activity::{Change, Verb};
 use onceover_args::saved::SavedOptions;
+use onceover_backend::saved::CopyStore;
 use onceover_backend::{Content, Job, JobChange, QueueName, Selection};
 use onceover_connect::{NamedQueue, ServerUrl};
 use onceover_views::text::visible;
@@ -228,6 +229,10 @@ async fn change_job(
     jobs::apply(&named.backend, plan, |_| true, |_, _| {}).await.into_result("job").map_err(error_message)?;
     let mut response = server.with_receipt(with_warnings(success, &warnings));
     if change == JobChange::Remove {
+        if server.archive.retention().is_none() && crate::removed::has_copy(&server.archive, &args.queue, &job.id) {
+            response +=
+                "\nSaved copies are turned off, so none was made. The copy with this ID is from an earlier removal.";
+        }
         let freed: Vec<&str> = job.key.as_deref().into_iter().chain([&*job.id]).collect();
         response += &replay_offer(&named, &job.queue, &freed, &job.id).await;
     }

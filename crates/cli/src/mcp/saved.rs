@@ -6,7 +6,6 @@ use crate::mcp::response::{Response, error_message, job_detail};
 use crate::{removed, saved};
 use onceover_actions::saved::{BringBack, detail, text};
 use onceover_args::saved::SavedOptions;
-use onceover_backend::saved::CopyStore;
 use serde_json::json;
 
 impl McpServer {
@@ -54,9 +53,6 @@ impl McpServer {
                 response.extend(text::tied_note(&self.archive).map(|tied| format!("\n{tied}")));
             }
             Some((_, false)) => response += "\nA copy was saved. To read it, call show_job with removed.",
-            None if self.archive.retention().is_none() && self.archive.receipt().applied > 0 => {
-                response += "\nSaved copies are turned off, so none was made.";
-            }
             None => {}
         }
         with_warnings(&response, text::receipt_warning(&self.archive.receipt()).as_slice())
