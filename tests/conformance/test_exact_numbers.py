@@ -3,7 +3,7 @@ import json
 
 import pytest
 
-from conformance.test_saved_jobs import EXACT, in_queue, on, run
+from conformance.test_saved_jobs import EXACT, in_queue, on, rows, run
 from kit.assertions import contains
 from kit.mcp import Mcp
 
@@ -35,3 +35,15 @@ def test_the_drawer_shows_every_digit(t):
     for text in [*texts, copy["data"], copy["raw"]]:
         contains(text["text"], DIGITS)
     assert json.loads(texts[2]["text"])["data"] == json.loads(EXACT)
+
+
+def test_the_last_digit_counts_for_the_status_of_an_add(broker):
+    def statuses(key, first, second):
+        """Removes a job, and adds another with its key."""
+        local = ["--port", broker.port, "--yes"]
+        [added] = rows("add", *local, "mail@bullmq", "--data", f'{{"id":{first}}}', "--key", key)
+        run("remove", *local, "--queue", "mail@bullmq", added["job"])
+        run("add", *local, "mail@bullmq", "--data", f'{{"id":{second}}}', "--key", key)
+        return [add["status"] for add in rows("adds", "--port", broker.port) if add["key"] == key]
+
+    assert statuses("user:42", DIGITS, DIGITS[:-1] + "4") == statuses("short", 1, 2) != statuses("same", DIGITS, DIGITS)

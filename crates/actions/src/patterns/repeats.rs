@@ -2,6 +2,7 @@
 
 use super::copies::CopySet;
 use super::{counted, ids};
+use onceover_backend::exact_json::parse_unrounded;
 use onceover_backend::trace::KeyEnd;
 use onceover_backend::{Add, Backend, Job, Result, Schedule, ScheduleState, System, hash_of, join_list, scripted};
 use onceover_engine::time::Millis;
@@ -30,7 +31,7 @@ impl Repeats {
             && scripted::schedule(&job.id).is_some()
             && let Some(text) = job.data.text()
         {
-            let data = text.parse::<serde_json::Value>().map_err(|_| text);
+            let data = parse_unrounded(text).ok_or(text);
             self.scheduled_jobs.insert(job.id.clone(), (hash_of(&(&job.name, data)), job.added_at));
         }
     }

@@ -3,6 +3,7 @@
 use crate::add_log::add_trace::{is_dropped, owner_state};
 use crate::add_log::{AddEntry, AddSource, LoggedAdd};
 use onceover_backend::JobState;
+use onceover_backend::exact_json::parse_unrounded;
 use onceover_backend::record::RunOutcome;
 use onceover_backend::status::AddStatus;
 use onceover_backend::trace::{Expiry, JobEventKind};
@@ -68,7 +69,7 @@ fn payload_digest(entry: &AddEntry) -> Digest {
         LoggedAdd::Decided(record) => digest(record.add.data.as_deref().map(onceover_wire::fingerprint)),
         LoggedAdd::Scripted(add) => {
             let text = add.data.as_ref().map_or("", |data| data.known_text());
-            let parsed = if text.len() <= PARSED_BYTES_MAX { text.parse::<serde_json::Value>().ok() } else { None };
+            let parsed = if text.len() <= PARSED_BYTES_MAX { parse_unrounded(text) } else { None };
             parsed.map_or_else(|| digest(text), digest)
         }
         LoggedAdd::Invalid(_) => digest(entry.seq),
