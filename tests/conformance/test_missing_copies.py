@@ -124,7 +124,9 @@ def test_mcp_tells_the_copies_of_a_reused_id_apart(t):
             listed = mcp.call("list_jobs", change=change)[1]
             assert [known for known in changes.values() if known in listed] == [change]
         contains(mcp.call("list_jobs", change="c0")[1], "The change has no saved copies")
-        assert not mcp.call("show_job", queue="q", id="u", change="c0")[0]
+        for job, change, text in (("u", "c0", "The change has no saved copies"), ("v", changes["first"], "saved no copy of job v")):
+            is_done, error = mcp.call("show_job", queue="q", id=job, change=change)
+            assert not is_done and text in error
 
 
 @on("bullmq")

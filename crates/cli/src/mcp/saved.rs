@@ -6,6 +6,7 @@ use crate::mcp::response::{Response, error_message, job_detail};
 use crate::{removed, saved};
 use onceover_actions::saved::{BringBack, detail, text};
 use onceover_args::saved::SavedOptions;
+use onceover_views::text::visible;
 use serde_json::json;
 
 impl McpServer {
@@ -36,7 +37,9 @@ impl McpServer {
 
     /// Describes the copy of a job that one change has saved.
     pub(super) async fn show_copy(&self, queue: String, id: String, change: String) -> Response {
-        let missing = format!("{} Check the change's ID.", removed::not_found(&queue, &id));
+        let explanation =
+            removed::explain_change(&self.archive, Some(&queue), Some(change.clone())).map_err(error_message)?;
+        let missing = explanation.unwrap_or_else(|| format!("The change saved no copy of job {}.", visible(&id)));
         let options =
             SavedOptions { queue: Some(queue), id: Some(id), change: Some(change), ..SavedOptions::default() };
         let copies = removed::open(&self.backend, &self.archive, &options, None).await.map_err(error_message)?;

@@ -11,6 +11,7 @@ use onceover_views::rows::job::progress_label;
 use onceover_views::rows::values::payload_text;
 use onceover_views::text::content::text_or_size;
 use onceover_views::text::words::count;
+use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -198,24 +199,19 @@ pub fn record(detail: &JobDetail) -> String {
     });
     let mut fields = BTreeMap::new();
     for (name, value) in facts.as_object().into_iter().flatten() {
-        fields.insert(name.as_str(), value.to_string());
+        fields.insert(name.as_str(), to_raw_value(value).ok());
     }
-    for (name, value) in [
-        ("progress", detail.progress.as_ref()),
-        ("options", Some(&detail.options)),
-        ("data", Some(&job.data)),
-        ("result", detail.result.as_ref()),
-    ] {
-        fields.insert(name, value.map_or_else(|| "null".to_owned(), exact_json));
-    }
-    let fields: Vec<String> = fields.iter().map(|(name, value)| format!("\"{name}\":{value}")).collect();
-    format!("{{{}}}", fields.join(","))
+    fields.insert("progress", detail.progress.as_ref().and_then(raw_value));
+    fields.insert("options", raw_value(&detail.options));
+    fields.insert("data", raw_value(&job.data));
+    fields.insert("result", detail.result.as_ref().and_then(raw_value));
+    serde_json::to_string(&fields).expect("the keys are strings, and the values are JSON")
 }
 
-/// Works like [`parsed`], but returns the original text.
-fn exact_json(value: &Content) -> String {
-    match (parsed(value), value.text()) {
-        (parsed, Some(json)) if !parsed.is_null() => json.to_owned(),
-        (parsed, _) => parsed.to_string(),
+/// Works like [`parsed`], but keeps the original text. Returns `None` if that is not JSON.
+fn raw_value(value: &Content) -> Option<Box<RawValue>> {
+    match value.text() {
+        Some(json) => serde_json::from_str(json).ok(),
+        None => to_raw_value(&text_or_size(value)).ok(),
     }
 }
