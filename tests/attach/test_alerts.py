@@ -1,5 +1,5 @@
 """The alerts, mutes and recorded history of a BullMQ connection."""
-from attach.servers import make
+from attach.servers import Program, make
 from kit.assertions import contains, same, until
 
 STUCK = "at-stray-owner-lost"
@@ -44,6 +44,21 @@ def test_stuck_key(broker, redis):
     same(request("releaseKeys", keys=keys, leaveOutActive=False)["ok"], True)
     view = request("alerts")
     same((view["active"], [(past["startedAt"], past["end"]) for past in view["resolved"]]), ([], [(alert["startedAt"], "resolved")]))
+
+
+def test_removing_jobs_does_not_resolve_missing_workers(broker, redis):
+    # The program's worker leaves with it.
+    with Program(redis) as program:
+        for job in ("a", "b"):
+            program.ask("send", "bullmq5", "bull", "mail", options={"jobId": job})
+    request = connect(broker, redis)
+    [alert] = until("the alert is raised", lambda: request("alerts")["active"])
+    # BullMQ trims the events of a long queue, so they no longer show that no job has run.
+    redis("XTRIM", "bull:mail:events", "MAXLEN", 1)
+    request("allowChanges", allowed=True)
+    same(request("removeJob", id="mail/a")["ok"], True)
+    [past] = until("the restart time begins", lambda: request("alerts")["resolved"])
+    same((alert["code"], past["end"]), ("no-workers", "lastSeen"))
 
 
 def test_retried_jobs(broker, redis, bullmq):

@@ -4,11 +4,12 @@ use crate::cache::Cache;
 use crate::connection::Connection;
 use crate::poller::is_disconnected;
 use onceover_actions::patterns::copies::Limits;
-use onceover_actions::patterns::{self, Facts, Found, Patterns, Streak, Weight};
+use onceover_actions::patterns::{self, Facts, Found, Judgment, Patterns, Streak, Weight};
 use onceover_backend::budget::{metered, time_limit};
 use onceover_backend::{Backend, Error, Instant, Key, Queue, QueueIdentity, System};
 use onceover_monitoring::alerts::monitor::QueueMetrics;
-use onceover_views::api::view::UndetectedAlert;
+use onceover_views::api::view::{AlertKind, UndetectedAlert};
+use onceover_views::rows::finding::Code;
 use onceover_views::text::words::plural;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
@@ -57,6 +58,21 @@ pub struct QueueState<'a> {
     pub is_unchanged: bool,
 }
 
+/// Returns the kinds of alerts that the evidence neither shows nor rules out.
+fn unjudged_kinds(judgment: &Judgment, queue: &Queue) -> Vec<AlertKind> {
+    let mut kinds = Vec::new();
+    for (code, weight, _) in &judgment.doubts {
+        // Removing the oldest jobs starts the restart time again, although no worker has returned.
+        if *weight == Weight::Missing || *code == Code::NoWorkers {
+            kinds.push(code.kind());
+        }
+        if *code == Code::Unknown && queue.workers.unwrap_or(0) == 0 {
+            kinds.push(AlertKind::NoWorker);
+        }
+    }
+    kinds
+}
+
 impl Findings {
     /// `served` is the result of [`patterns::served_queues`].
     #[must_use]
@@ -70,9 +86,16 @@ impl Findings {
         let judgment = patterns::judge(&facts);
         let error =
             searched.and_then(|last| last.found.as_ref().err()).map(|error| format!("Cannot read the jobs: {error}"));
+        let unjudged_kinds = unjudged_kinds(&judgment, queue);
         let doubt =
             judgment.doubts.into_iter().find(|(_, weight, _)| *weight == Weight::Missing).map(|(.., text)| text);
-        QueueMetrics { findings: judgment.findings, doubt: doubt.or(error), ..QueueMetrics::of(id, queue) }
+        QueueMetrics {
+            findings: judgment.findings,
+            unjudged_kinds,
+            lacks_findings: error.is_some(),
+            doubt: doubt.or(error),
+            ..QueueMetrics::of(id, queue)
+        }
     }
 
     pub fn undetected(&self) -> Option<UndetectedAlert> {

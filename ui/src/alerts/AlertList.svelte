@@ -139,7 +139,7 @@
           data-queue={alert.queue}
         >
           {alertDetails(alert, view.now, utc)}
-          {#if alert.end === 'lastSeen'}<br />Still active when Onceover stopped checking{/if}
+          {#if alert.end === 'lastSeen'}<br />Still active when Onceover could last check it{/if}
           {#snippet end()}
             <button class="link" type="button" data-testid="alerts.history" onclick={() => openHistory(alert)}>
               View history

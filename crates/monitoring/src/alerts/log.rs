@@ -1,14 +1,17 @@
 //! Turns the problems of each check into alerts with a start, an end and a peak.
 
 use crate::alerts::kinds::AlertKindExt;
-use crate::alerts::monitor::{Check, Problem};
+use crate::alerts::monitor::{Check, MINUTE, Problem};
 use onceover_broker::alert_store::{ALERTS_MAX, LoggedAlert};
 use onceover_views::api::view::AlertKind;
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use strum::VariantArray;
 
 /// Active alerts that are saved, most severe first. The limit leaves room in the file for past alerts.
 const ACTIVE_SAVED_MAX: usize = ALERTS_MAX / 2;
+/// An alert keeps its start if a check finds it again within this time, and none in between has shown that it was resolved.
+pub(super) const PAUSE_MAX: i64 = 5 * MINUTE;
 
 type AlertId = (AlertKind, String);
 
@@ -55,17 +58,17 @@ impl AlertLog {
             has_changed |= is_new;
             self.active.insert(id, OpenAlert { problem, record, is_resumed });
         }
-        let is_unknown = |kind: AlertKind| {
+        let unjudged = unjudged_alerts(check);
+        let is_unread = |kind: AlertKind| {
             check.lacks_queues
                 || (check.lacks_keys && !kind.key_codes().is_empty())
-                || (check.lacks_findings
-                    && kind.key_codes().is_empty()
-                    && !matches!(kind, AlertKind::NoWorker | AlertKind::LongWait))
+                || (check.lacks_findings && needs_search(kind))
         };
-        self.resumable.retain(|(kind, _), _| is_unknown(*kind));
+        self.resumable
+            .retain(|id, alert| is_unread(id.0) || (unjudged.contains(id) && check.now - alert.ended_at <= PAUSE_MAX));
         for (id, OpenAlert { record, .. }) in previous {
             has_changed = true;
-            if is_unknown(id.0) {
+            if is_unread(id.0) || unjudged.contains(&id) {
                 self.resumable.insert(id, record.clone());
                 self.end(record);
             } else if was_paused {
@@ -119,4 +122,21 @@ impl AlertLog {
         }
         self.unsaved.push(alert);
     }
+}
+
+/// Returns whether an alert comes from the search of a queue's adds and runs.
+fn needs_search(kind: AlertKind) -> bool {
+    kind.key_codes().is_empty() && !matches!(kind, AlertKind::NoWorker | AlertKind::LongWait)
+}
+
+/// Returns the alerts that a check can neither raise nor rule out in a queue that it has read.
+fn unjudged_alerts(check: &Check) -> BTreeSet<AlertId> {
+    let mut alerts = BTreeSet::new();
+    for queue in &check.queues {
+        let unsearched = AlertKind::VARIANTS.iter().filter(|kind| queue.lacks_findings && needs_search(**kind));
+        for kind in queue.unjudged_kinds.iter().chain(unsearched) {
+            alerts.insert((*kind, queue.queue.clone()));
+        }
+    }
+    alerts
 }

@@ -36,6 +36,10 @@ pub struct QueueMetrics {
     pub findings: Vec<Finding>,
     /// Why an error may have been missed.
     pub doubt: Option<String>,
+    /// The kinds of alerts whose absence does not show that their problem is gone.
+    pub unjudged_kinds: Vec<AlertKind>,
+    /// Whether the search of the queue's adds and runs has failed.
+    pub lacks_findings: bool,
 }
 
 impl QueueMetrics {

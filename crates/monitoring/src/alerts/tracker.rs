@@ -1,7 +1,7 @@
 //! The alerts, mutes and queue samples of one server, and when they are saved.
 
 use crate::alerts::kinds::{AlertKindExt, fix, past_alert};
-use crate::alerts::log::{AlertLog, OpenAlert};
+use crate::alerts::log::{AlertLog, OpenAlert, PAUSE_MAX};
 use crate::alerts::metrics;
 use crate::alerts::monitor::{Check, MINUTE};
 use crate::alerts::mutes::{MuteTarget, Mutes};
@@ -23,8 +23,6 @@ use strum::VariantArray;
 
 /// Checks that are further apart than this have missed what happened in between.
 const PAUSE_MIN: i64 = 30_000;
-/// An alert keeps its start if the checks resume within this time and find it still active.
-const PAUSE_MAX: i64 = 5 * MINUTE;
 /// A remote server's time is estimated, and can step back this far without its clock having been changed.
 const CLOCK_TOLERANCE: i64 = 5_000;
 /// How often samples are saved while queues change or an alert is active, and while jobs only wait. Otherwise they are saved on exit.

@@ -147,6 +147,25 @@ fn unread_keys_do_not_resolve_an_alert() {
 }
 
 #[test]
+fn a_queue_that_cannot_be_judged_does_not_resolve_its_alert() {
+    let restarting = QueueMetrics { unjudged_kinds: vec![AlertKind::NoWorker], ..queue(1, true) };
+    let unsearched = QueueMetrics { lacks_findings: true, ..queue(1, true) };
+    for (code, unjudged) in [(Code::NoWorkers, restarting), (Code::FailureRate, unsearched)] {
+        let mut tracker = tracker();
+        run(&mut tracker, 1..2, |_| with(error(code)));
+        run(&mut tracker, 2..4, |_| unjudged.clone());
+        assert_eq!(log(&mut tracker, 4)[0].2, AlertEnd::LastSeen);
+        run(&mut tracker, 4..5, |_| with(error(code)));
+        let view = tracker.view(0, 5 * MINUTE);
+        assert_eq!((view.active[0].started_at, view.resolved.len()), (MINUTE, 0));
+
+        run(&mut tracker, 5..20, |_| unjudged.clone());
+        run(&mut tracker, 20..21, |_| with(error(code)));
+        assert_eq!(tracker.view(0, 21 * MINUTE).active[0].started_at, 20 * MINUTE);
+    }
+}
+
+#[test]
 fn a_muted_alert_is_logged_and_is_announced_when_the_mute_ends() {
     let folder = Folder::new();
     assert!(folder.start().mute_queue(("q".to_owned(), None), true, Some(20 * MINUTE as u64), 0).unwrap().ok);

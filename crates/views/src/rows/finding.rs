@@ -56,6 +56,10 @@ impl Code {
         self.entry().0
     }
 
+    pub fn kind(self) -> AlertKind {
+        self.entry().1
+    }
+
     /// Returns the category, and the kind under which alerts are logged and muted.
     fn entry(self) -> (&'static str, AlertKind) {
         match self {
@@ -164,7 +168,7 @@ impl Finding {
     pub fn warning(code: Code, problem: String, fix: impl Into<String>) -> Finding {
         Finding {
             code,
-            kind: code.entry().1,
+            kind: code.kind(),
             is_error: false,
             is_dormant: false,
             may_be_intended: false,
