@@ -1,4 +1,4 @@
-"""No front end rounds a long integer in a JSON payload."""
+"""No front end rounds a long number in a JSON payload."""
 import json
 
 import pytest
@@ -23,9 +23,11 @@ def test_mcp_sends_an_object_as_it_was_written(t, template):
 
 
 @on("bullmq")
-def test_the_drawer_shows_every_digit(t):
+@pytest.mark.parametrize("number", [DIGITS, f"0.{DIGITS}"], ids=["integer", "decimal"])
+def test_the_drawer_shows_every_digit(t, number):
     job = t.server.add("q")
-    t.server.redis("HSET", f"bull:q:{job}", "data", EXACT)
+    payload = EXACT.replace(DIGITS, number)
+    t.server.redis("HSET", f"bull:q:{job}", "data", payload)
     t.connect()
     detail = t.rpc("job", id=f"q/{job}")
     texts = [detail["data"], detail["raw"], t.rpc("jobData", id=f"q/{job}", part="record", plain=True)]
@@ -33,8 +35,8 @@ def test_the_drawer_shows_every_digit(t):
     [row] = t.rpc("jobs", removed="only", limit=1)["rows"]
     copy = t.rpc("savedCopy", id=row["removed"]["copy"]["id"])
     for text in [*texts, copy["data"], copy["raw"]]:
-        contains(text["text"], DIGITS)
-    assert json.loads(texts[2]["text"])["data"] == json.loads(EXACT)
+        contains(text["text"], number)
+    assert json.loads(texts[2]["text"])["data"] == json.loads(payload)
 
 
 def test_the_last_digit_counts_for_the_status_of_an_add(broker):

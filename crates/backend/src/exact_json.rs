@@ -1,4 +1,4 @@
-//! Parses JSON for a comparison. `serde_json` rounds long numbers, so two different payloads can parse to the same value.
+//! Detects the numbers that `serde_json` rounds. Two different payloads that have them can parse to the same value.
 
 use serde_json::Value;
 
@@ -7,7 +7,15 @@ const SAFE_DIGITS: usize = 15;
 
 /// Returns `None` if the text is not JSON, or if parsing would round one of its numbers.
 pub fn parse_unrounded(json: &str) -> Option<Value> {
-    let value = json.parse().ok()?;
+    json.parse().ok().filter(|_| !has_number(json, is_rounded))
+}
+
+/// Returns whether parsing would round a number that has a fraction or an exponent.
+pub fn has_long_decimal(json: &str) -> bool {
+    has_number(json, |literal| literal.contains(['.', 'e', 'E']) && is_rounded(literal))
+}
+
+fn has_number(json: &str, is_match: impl Fn(&str) -> bool) -> bool {
     let bytes = json.as_bytes();
     let mut is_in_string = false;
     let mut at = 0;
@@ -18,15 +26,15 @@ pub fn parse_unrounded(json: &str) -> Option<Value> {
             b'"' => is_in_string = !is_in_string,
             b'-' | b'0'..=b'9' if !is_in_string => {
                 length = bytes[at..].iter().take_while(|byte| b"0123456789+-.eE".contains(byte)).count();
-                if is_rounded(&json[at..at + length]) {
-                    return None;
+                if is_match(&json[at..at + length]) {
+                    return true;
                 }
             }
             _ => {}
         }
         at += length;
     }
-    Some(value)
+    false
 }
 
 fn is_rounded(literal: &str) -> bool {

@@ -16,7 +16,7 @@ use onceover_wire::msgpack::Raw;
 
 pub use edit::{edit, export};
 pub use field::{JsonField, JsonValue};
-pub use parse::{parse, parse_exact};
+pub use parse::{parse, parse_exact, parse_for_display};
 pub use search::{Needle, contains, find};
 pub use show::{line, quoted, text, utc};
 

@@ -8,6 +8,7 @@ use super::date;
 use super::merge::write;
 use base64::Engine as _;
 use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
+use onceover_backend::exact_json::has_long_decimal;
 use onceover_wire::long_integer::{LONG_INTEGER, NumberLiterals};
 use onceover_wire::msgpack::Raw;
 use onceover_wire::timestamp::EXT_TIMESTAMP;
@@ -43,13 +44,19 @@ pub fn parse(text: &str, base: Option<&[u8]>) -> Result<Vec<u8>, ParseError> {
     read(text, base, None)
 }
 
-/// Parses a payload for an add or for display. Unlike [`parse`], it keeps integers beyond 64 bits as long integers, so the result
+/// Parses a payload for an add or a search. Unlike [`parse`], it keeps integers beyond 64 bits as long integers, so the result
 /// must go through the decoder before it is stored.
 ///
 /// # Errors
 /// As for [`parse`].
 pub fn parse_exact(text: &str, base: Option<&[u8]>) -> Result<Vec<u8>, ParseError> {
     read(text, base, Some(NumberLiterals::new(text.as_bytes())))
+}
+
+/// Returns `None` if a payload must be displayed as it was written, because it is not JSON or a decimal would lose digits.
+#[must_use]
+pub fn parse_for_display(text: &str) -> Option<Vec<u8>> {
+    parse_exact(text, None).ok().filter(|_| !has_long_decimal(text))
 }
 
 fn read(text: &str, base: Option<&[u8]>, mut literals: Option<NumberLiterals<'_>>) -> Result<Vec<u8>, ParseError> {
