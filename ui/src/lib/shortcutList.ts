@@ -87,7 +87,7 @@ const jobShortcuts = (): Shortcut[] => [
   ['P then Enter', 'Run now', canChange('changeJobs')],
   ['E', 'Edit payload', canChange('editData')],
   ['O', 'Show key'],
-  ['Del then Enter', 'Remove', canChange('changeJobs')],
+  ['Del', 'Remove', canChange('changeJobs')],
 ];
 
 /** Returns the shortcuts that work on the current connection. */
