@@ -72,6 +72,8 @@ def test_copies_follow_a_moved_server_only_for_a_named_change(t):
         assert "another address" not in run("jobs", successor.address(), "--queue", "other", "--removed").stderr
         listing = ["jobs", *selection, "--removed", "--same-server"]
         assert [(row["id"], row["saved"]["isSameServer"]) for row in rows(*listing)] == [(jobs[2], False), (jobs[1], False)]
+        assert rows(*listing, "--id", jobs[1])[0]["data"] == {"v": 1}
+        run("replay", *selection, "--same-server", "--removed", jobs[1], "--local", "--local-port", t.host.port, "--yes")
         run("replay", *selection, "--same-server", "--removed", jobs[0], "--yes", code=3)
         back = rows("replay", *selection, "--same-server", "--removed", jobs[1], "--yes") + undo(run(*listing).stderr)
         assert [successor.data("q", row["job"]) for row in back] == [{"v": 1}, {"v": 2}]
@@ -124,9 +126,33 @@ def test_mcp_tells_the_copies_of_a_reused_id_apart(t):
             listed = mcp.call("list_jobs", change=change)[1]
             assert [known for known in changes.values() if known in listed] == [change]
         contains(mcp.call("list_jobs", change="c0")[1], "The change has no saved copies")
-        for job, change, text in (("u", "c0", "The change has no saved copies"), ("v", changes["first"], "saved no copy of job v")):
+        for job, change, text in (("u", "c0", "The change has no saved copies"), ("v", changes["first"], "none of job `v`")):
             is_done, error = mcp.call("show_job", queue="q", id=job, change=change)
             assert not is_done and text in error
+
+
+@on("bullmq", "bunqueue", "onceover")
+def test_commands_select_an_older_copy_of_a_reused_id(t):
+    def remove(version):
+        t.server.add("q", {"v": version, "text": "x" * 30_000}, jobId="u")
+        return run(*in_queue(t, "remove", "u", "--yes")).stderr.split()[-1]
+
+    older, _ = remove("older"), remove("newer")
+    with Mcp("mcp", t.address) as mcp:
+        hint = mcp.call("show_job", queue="q", id="u", change=older)[1].split("`onceoverd ")[1].split("`")[0]
+    values = {"ADDRESS": t.address, "QUEUE": "q", "ID": "u"}
+    [shown] = rows(*[values.get(word, word) for word in hint.split()])
+    assert (shown["data"]["v"], len(shown["data"]["text"])) == ("older", 30_000)
+    contains(run(*in_queue(t, "jobs", "--removed", "--id", "v", "--change", older), code=3).stderr, "none of job `v`")
+
+    local = ["--change", older, "--local", "--local-port", t.host.port, "--yes"]
+    contains(run(*in_queue(t, "replay", *local), code=2).stderr, "--removed ID")
+    run(*in_queue(t, "replay", "--removed", "u", *local))
+    assert [row["data"]["v"] for row in rows("jobs", "--port", t.host.port)] == ["older"]
+
+    erased = run(*in_queue(t, "jobs", "--removed", "--erase", "--id", "u", "--change", older, "--yes"))
+    contains(erased.stderr, "1 job has not been brought back", "Erased 1 saved job")
+    assert rows(*in_queue(t, "jobs", "--removed", "--id", "u"))[0]["data"]["v"] == "newer"
 
 
 @on("bullmq")

@@ -230,7 +230,9 @@ def test_copies_belong_to_one_server_and_database(t):
         assert other("DBSIZE") == 0
         run(*replay, "--same-server")
         erase = ["jobs", t.address, "--removed", "--erase", "--yes"]
-        contains(run(*erase, code=3).stderr, "1 saved job from an unverified server", "--same-server")
+        refusal = run(*erase, code=3).stderr
+        contains(refusal, "1 saved job from an unverified server", "--same-server")
+        assert "not been brought back" not in refusal
         assert rows(*erase, "--same-server") == [{"erased": 1}]
 
 

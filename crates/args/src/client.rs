@@ -7,7 +7,7 @@ use crate::jobs::{BulkArgs, ChangeOptions, JobsArgs, JobsOptions};
 use crate::queue::{AddArgs, CleanArgs, CleanOptions, QueueArgs, QueueOptions, QueuesArgs, QueuesOptions};
 use crate::recover::RecoverArgs;
 pub use crate::recover::RecoverOptions;
-use crate::saved::{LocalReplayOptions, SavedArgs, SavedOptions};
+use crate::saved::{LocalReplayOptions, RemovedJob, SavedArgs, SavedOptions};
 use crate::server::{ServerArgs, parse_queue};
 use crate::{Env, Result};
 use clap::{Args, Subcommand};
@@ -75,7 +75,8 @@ pub enum Operation {
     Keys(KeysOptions),
     Adds { queue: Option<String>, filter: String, follow: bool, json: bool },
     Jobs(JobsOptions),
-    Job { queue: String, id: String, removed: bool, json: bool },
+    Job { queue: String, id: String, json: bool },
+    RemovedJob { job: RemovedJob, same_server: bool, json: bool },
     Why(WhyOptions),
     Release(ReleaseOptions),
     Change(ChangeOptions),

@@ -3,7 +3,7 @@
 use crate::Result;
 use crate::choice::{parse_expected_state, parse_state};
 use crate::client::{ChangeArgs, Operation};
-use crate::saved::SavedOptions;
+use crate::saved::{RemovedJob, SavedOptions};
 use crate::server::{ServerArgs, parse_queue};
 use clap::Args;
 use onceover_backend::{JobChange, JobState};
@@ -77,7 +77,7 @@ pub(crate) struct JobsArgs {
     #[arg(long)]
     removed: bool,
     /// With --removed, select only the jobs that this change removed
-    #[arg(long, value_name = "ID", requires = "removed", conflicts_with = "id")]
+    #[arg(long, value_name = "ID", requires = "removed")]
     change: Option<String>,
     /// With --removed, erase the saved copies from this computer
     #[arg(long, requires = "removed", conflicts_with_all = ["state", "find", "filter", "limit"])]
@@ -244,8 +244,12 @@ impl JobsArgs {
         if self.same_server && self.change.is_none() {
             return Err("--same-server needs --change or --erase.".into());
         }
-        if let (Some(queue), Some(id)) = (&self.queue, &self.id) {
-            return Ok(Operation::Job { queue: queue.clone(), id: id.clone(), removed: self.removed, json });
+        if let (Some(queue), Some(id)) = (self.queue.clone(), self.id.clone()) {
+            if !self.removed {
+                return Ok(Operation::Job { queue, id, json });
+            }
+            let job = RemovedJob { queue, id, change: self.change.clone() };
+            return Ok(Operation::RemovedJob { job, same_server: self.same_server, json });
         }
         let states = parse_states(&self.state, parse_state)?;
         let limit = self.limit.as_deref().map_or(Ok(LIMIT_DEFAULT), str::parse).or(Err("--limit must be a number."))?;

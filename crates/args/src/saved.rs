@@ -22,6 +22,15 @@ pub struct SavedOptions {
     pub json: bool,
 }
 
+/// Selects one removed job.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RemovedJob {
+    pub queue: String,
+    pub id: String,
+    /// Selects the copy that this change saved, instead of the newest job with the ID.
+    pub change: Option<String>,
+}
+
 /// The request's address is that of the local broker, which is the server that changes.
 #[derive(Debug, PartialEq, Eq)]
 pub struct LocalReplayOptions {
@@ -29,6 +38,9 @@ pub struct LocalReplayOptions {
     pub queue: String,
     pub id: String,
     pub is_removed: bool,
+    /// See [`RemovedJob::change`].
+    pub change: Option<String>,
+    pub same_server: bool,
     pub yes: bool,
     pub json: bool,
 }
@@ -39,20 +51,20 @@ pub(crate) struct SavedArgs {
     /// Bring back the removed job with this ID. To list them, pass --removed to `onceoverd jobs`
     #[arg(long, value_name = "ID", group = "saved", conflicts_with_all = ["id", "add", "data", "not_run"])]
     removed: Option<String>,
-    /// Bring back all jobs that this change removed. `onceoverd activity` shows its ID
+    /// Bring back all jobs that this change removed, or with --removed only one. `onceoverd activity` shows its ID
     #[arg(long, value_name = "ID", group = "saved", conflicts_with_all = ["id", "add", "data", "not_run"])]
     change: Option<String>,
     /// Bring a job back a second time, or the missing jobs of a change
     #[arg(long, requires = "saved", conflicts_with_all = ["id", "add", "not_run", "local"])]
     again: bool,
     /// With --yes, bring jobs back although the server has restarted or cannot be identified. With --change, also if its address has changed
-    #[arg(long, requires = "saved", conflicts_with_all = ["id", "add", "not_run", "local"])]
+    #[arg(long, requires = "saved", conflicts_with_all = ["id", "add", "not_run"])]
     same_server: bool,
     /// Send the job to the local broker instead, and change nothing at ADDRESS
-    #[arg(long, conflicts_with_all = ["change", "add", "data", "not_run"])]
+    #[arg(long, conflicts_with_all = ["add", "data", "not_run"])]
     local: bool,
     /// With --local, the port of the local broker [default: 6789]
-    #[arg(long, value_name = "PORT", requires = "local", conflicts_with_all = ["change", "add", "data", "not_run"])]
+    #[arg(long, value_name = "PORT", requires = "local", conflicts_with_all = ["add", "data", "not_run"])]
     local_port: Option<String>,
 }
 
@@ -65,12 +77,22 @@ impl SavedArgs {
         let ChangeArgs { queue, yes, mut server } = common;
         let json = server.json;
         let SavedArgs { removed, change, again, same_server, local, local_port } = self;
-        let options =
-            SavedOptions { queue: Some(queue.clone()), id: removed.clone(), change, again, same_server, yes, json };
+        let options = SavedOptions {
+            queue: Some(queue.clone()),
+            id: removed.clone(),
+            change: change.clone(),
+            again,
+            same_server,
+            yes,
+            json,
+        };
         if !local {
             return server.request(Operation::BringBack(options), env);
         }
         let is_removed = removed.is_some();
+        if change.is_some() && !is_removed {
+            return Err("--local sends one job. With --change, also pass --removed ID.".into());
+        }
         let id = removed.or_else(|| server.take_operand(id)).ok_or("missing the job ID.")?;
         let remote = server.request(Operation::BringBack(options), env)?;
         if remote.is_default_address {
@@ -87,6 +109,8 @@ impl SavedArgs {
                 queue,
                 id,
                 is_removed,
+                change,
+                same_server,
                 yes,
                 json,
             })),

@@ -10,6 +10,7 @@ use onceover_actions::queue_name;
 use onceover_actions::saved::suggest_other_address;
 use onceover_activity::saved::Archive;
 use onceover_args::jobs::{JobsOptions, SearchText};
+use onceover_args::saved::RemovedJob;
 use onceover_backend::record::{PayloadEdit, Run};
 use onceover_backend::saved::CopyFacts;
 use onceover_backend::{Backend, Content, Error, ErrorKind, Job, JobDetail, JobField, JobState, JobsQuery};
@@ -253,14 +254,13 @@ async fn show_one(server: &AllQueues, backend: &dyn Backend, queue: &str, id: &s
 pub async fn show_removed(
     server: &AllQueues,
     archive: &Arc<Archive>,
-    queue: &str,
-    id: &str,
+    job: &RemovedJob,
     json: bool,
 ) -> Result<u8, Error> {
-    let (jobs, notes) = crate::removed::find(server, archive, queue, id).await?;
+    let (jobs, notes) = crate::removed::find(server, archive, job).await?;
     notes.inspect(|notes| terminal::warn(notes));
     let Some(first) = jobs.first() else {
-        note(crate::removed::not_found(queue, id));
+        note(crate::removed::not_found(archive, job)?);
         return Ok(CHANGED);
     };
     if json {

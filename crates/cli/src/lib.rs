@@ -148,12 +148,8 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<A
             }
         },
         Operation::Jobs(options) => jobs::list(&connect().await?, &address, archive, options).await,
-        Operation::Job { queue, id, removed: true, json } => {
-            jobs::show_removed(&connect().await?, archive, &queue, &id, json).await
-        }
-        Operation::Job { queue, id, removed: false, json } => {
-            jobs::show(&connect().await?, archive, &queue, &id, json).await
-        }
+        Operation::Job { queue, id, json } => jobs::show(&connect().await?, archive, &queue, &id, json).await,
+        Operation::RemovedJob { job, json, .. } => jobs::show_removed(&connect().await?, archive, &job, json).await,
         Operation::Why(options) => why::run(&connect().await?, &address, &options).await,
         Operation::Release(mut options) => {
             release::release(&select(&mut options.queue).await?, &address, &options, recorder).await

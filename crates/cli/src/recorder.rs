@@ -205,6 +205,7 @@ pub fn describe(operation: &Operation) -> Option<Change> {
         | Operation::Adds { .. }
         | Operation::Jobs(_)
         | Operation::Job { .. }
+        | Operation::RemovedJob { .. }
         | Operation::Why(_)
         | Operation::Queues(_)
         | Operation::Check(_)

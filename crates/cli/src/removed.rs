@@ -3,7 +3,7 @@
 use crate::recorder::Recorder;
 use onceover_actions::saved::{self, Copies, storage};
 use onceover_activity::saved::{Archive, SavedJob, Selection};
-use onceover_args::saved::SavedOptions;
+use onceover_args::saved::{RemovedJob, SavedOptions};
 use onceover_backend::{
     Backend, Error, ErrorKind, Job, JobDetail, JobsQuery, NameMatch, Omission, Page, Pages, System, async_trait,
 };
@@ -69,10 +69,10 @@ fn newest_in_one_queue(copies: &Copies, typed: &str) -> Result<Option<i64>, Erro
 pub async fn find_copy(
     server: &AllQueues,
     archive: &Arc<Archive>,
-    queue: &str,
-    id: &str,
+    job: &RemovedJob,
 ) -> Result<Option<SavedJob>, Error> {
-    let options = SavedOptions { queue: Some(queue.to_owned()), id: Some(id.to_owned()), ..SavedOptions::default() };
+    let RemovedJob { queue, id, change } = job.clone();
+    let options = SavedOptions { queue: Some(queue), id: Some(id), change, ..SavedOptions::default() };
     open(server, archive, &options, None).await?.newest()
 }
 
@@ -80,13 +80,13 @@ pub async fn find_copy(
 pub async fn find(
     server: &AllQueues,
     archive: &Arc<Archive>,
-    queue: &str,
-    id: &str,
+    job: &RemovedJob,
 ) -> Result<(Vec<JobDetail>, Option<String>), Error> {
-    let mut logged =
-        if server.system() == System::Onceover { server.removed_job(queue, id).await? } else { Vec::new() };
+    let RemovedJob { queue, id, change } = job;
+    let has_log = server.system() == System::Onceover && change.is_none();
+    let mut logged = if has_log { server.removed_job(queue, id).await? } else { Vec::new() };
     if !logged.iter().any(|detail| detail.job.data.is_loaded())
-        && let Some(copy) = find_copy(server, archive, queue, id).await?
+        && let Some(copy) = find_copy(server, archive, job).await?
         && logged.iter().all(|detail| detail.job.added_at <= copy.copy.job.removed_at)
     {
         return Ok((vec![saved::detail(&copy)], saved::text::notes(&copy)));
@@ -124,8 +124,13 @@ pub async fn exists(server: &AllQueues, archive: &Archive, queue: &str, id: &str
     has_copy(archive, queue, id) || server.removed_job(queue, id).await.is_ok_and(|jobs| !jobs.is_empty())
 }
 
-pub fn not_found(queue: &str, id: &str) -> String {
-    format!("No removed job {} was found in {}.", visible(id), visible(queue))
+pub fn not_found(archive: &Archive, job: &RemovedJob) -> Result<String, Error> {
+    let RemovedJob { queue, id, change } = job;
+    if change.is_none() {
+        return Ok(format!("No removed job {} was found in {}.", visible(id), visible(queue)));
+    }
+    let selection = Selection { id: Some(id.clone()), change: change.clone(), ..saved::select(archive, Some(queue))? };
+    Ok(saved::explain_missing(archive, &selection)?.unwrap_or_default())
 }
 
 /// Explains an empty list of one change's jobs. Returns `None` without a change, or if a filter has hidden its jobs.

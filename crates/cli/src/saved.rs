@@ -8,7 +8,7 @@ use onceover_actions::adds::{self, AddReport};
 use onceover_actions::saved::{self, BringBack, Erasure, LocalReplay, storage, text};
 use onceover_activity::saved::{Archive, SavedJobs, Selection};
 use onceover_args::client::Operation;
-use onceover_args::saved::{LocalReplayOptions, SavedOptions};
+use onceover_args::saved::{LocalReplayOptions, RemovedJob, SavedOptions};
 use onceover_backend::{Backend, Deletions, Error, ErrorKind, Guarded, Job, System};
 use onceover_broker::common::config::default_data_folder;
 use onceover_connect::{AllQueues, ServerUrl};
@@ -39,6 +39,7 @@ pub fn is_turned_off(address: &ServerUrl) -> bool {
 pub fn moved_change(operation: &Operation) -> Option<&str> {
     match operation {
         Operation::Jobs(options) if options.same_server => options.change.as_deref(),
+        Operation::RemovedJob { job, same_server: true, .. } => job.change.as_deref(),
         Operation::BringBack(options) | Operation::EraseSaved(options) if options.same_server => {
             options.change.as_deref()
         }
@@ -175,9 +176,10 @@ pub fn erase(
     recorder: Option<&Recorder>,
 ) -> Result<u8, Error> {
     let selection = Selection { id: args.id, change: args.change, ..saved::select(archive, args.queue.as_deref())? };
-    let Erasure { selection, jobs, is_unverified, warning } = Erasure::plan(archive, selection)?;
+    let Erasure { selection, jobs, note: remaining, is_unverified, warning } = Erasure::plan(archive, selection)?;
     let queue = args.queue.map(|queue| format!("{} on ", visible(&queue))).unwrap_or_default();
     note(format!("{} from {queue}{} will be erased from this computer.", plural(jobs, "saved job"), server.title()));
+    remaining.iter().for_each(note);
     warning.inspect(|warning| terminal::warn(warning));
     if server.system() == System::Onceover {
         note("The broker's add log keeps its own records. To erase those, use Clear log in its UI.");
@@ -212,10 +214,16 @@ pub async fn replay_locally(
             format!("{} is not an Onceover broker. Pass the local broker's port with --local-port.", local.title());
         return Err(Error::new(ErrorKind::InvalidInput, message));
     }
+    let archive = Archive::new(&SavedJobs::from_env());
+    let selected = RemovedJob { queue: args.queue.clone(), id: args.id.clone(), change: args.change.clone() };
     let copy = if args.is_removed {
-        let archive = Archive::new(&SavedJobs::from_env());
+        if args.same_server
+            && let Some(change) = &args.change
+        {
+            archive.assume_same_server(change);
+        }
         archive.set_server(saved::server_key(&args.source, source.server_ids()));
-        removed::find_copy(&source, &archive, &args.queue, &args.id).await?.map(|saved| saved.copy)
+        removed::find_copy(&source, &archive, &selected).await?.map(|saved| saved.copy)
     } else {
         let (named, _) = source.for_change(&args.queue).await?;
         match onceover_actions::jobs::find(&named.backend, &named.queue, &args.id).await {
@@ -224,7 +232,7 @@ pub async fn replay_locally(
         }
     };
     let Some(copy) = copy else {
-        note(removed::not_found(&args.queue, &args.id));
+        note(removed::not_found(&archive, &selected)?);
         return Ok(CHANGED);
     };
     let job = Job { queue: saved::local_queue(&copy.job.queue), ..copy.job.clone() };

@@ -16,6 +16,7 @@ use onceover_backend::{
 use onceover_backend_view::Connection;
 use onceover_broker::BrokerStatus;
 use onceover_connect::ServerUrl;
+use onceover_engine::time::Millis;
 use onceover_views::api::request::SavedRequest;
 use onceover_views::api::result::{Outcome, bad_request, done, ended_early, not_found, refused};
 use onceover_views::api::view::{
@@ -24,7 +25,7 @@ use onceover_views::api::view::{
 use onceover_views::query::plan_store::{PlanStore, Subject};
 use onceover_views::rows::flow::node;
 use onceover_views::text::plan::joined;
-use onceover_views::text::words::{code, plural};
+use onceover_views::text::words::{ago, code, plural};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -219,8 +220,11 @@ impl<'a> SavedSource<'a> {
             return Err(error(ApiErrorCode::Refused, sentences.join(" ")));
         }
         let server = self.rows()?.backend().server_ids();
+        let now = self.rows()?.snapshot().now;
+        let age = plan.removed_at.map(|at| ago(Millis(now.saturating_sub(at))));
+        let removal = age.map(|age| format!("Removed {age}. ")).unwrap_or_default();
         Ok(ChangePreview {
-            text: plan.summary(),
+            text: removal + &plan.summary(),
             deleted: plan.sample.iter().map(|job| node(job, self.job_id(job), job.queue.id().into_owned())).collect(),
             deleted_total: plan.total(),
             warning: Some(plan.warnings().join("\n")).filter(|text| !text.is_empty()),
@@ -321,7 +325,9 @@ impl<'a> SavedSource<'a> {
         let subject = Subject::Erasure { queue: queue.map(str::to_owned), change: change.clone() };
         let erasure = Erasure::plan(self.archive, self.listed(queue, change)?)?;
         let jobs = plural(erasure.jobs, "saved job");
-        let mut text = format!("{jobs} from {scope} will be erased from this computer. This cannot be undone.");
+        let remaining = erasure.note.map(|note| format!(" {note}")).unwrap_or_default();
+        let mut text =
+            format!("{jobs} from {scope} will be erased from this computer.{remaining} This cannot be undone.");
         if self.connection.is_none() {
             text += " The add log keeps its own records until you clear it.";
         }

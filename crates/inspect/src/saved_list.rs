@@ -226,7 +226,11 @@ impl<'a> SavedSource<'a> {
 
     fn row(self, saved: &SavedJob, facts: &JobFacts<'_>) -> JobRow {
         let job = &saved.copy.job;
-        let copy = SavedCopy { id: format!("{PREFIX}{}", saved.number), is_confirmed: saved.is_confirmed };
+        let copy = SavedCopy {
+            id: format!("{PREFIX}{}", saved.number),
+            is_confirmed: saved.is_confirmed,
+            is_same_server: saved.is_verified,
+        };
         let removal = Removal {
             at: job.removed_at.unwrap_or(0),
             seq: 0,

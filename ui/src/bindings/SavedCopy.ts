@@ -4,4 +4,8 @@ export type SavedCopy = { id: string,
 /**
  * Whether the server has confirmed the removal.
  */
-isConfirmed: boolean, };
+isConfirmed: boolean, 
+/**
+ * Whether the copy certainly comes from the connected server.
+ */
+isSameServer: boolean, };

@@ -156,6 +156,8 @@
     active: 'Jobs appear here while a worker runs them.',
     delayed: 'Jobs appear here while they wait for a delay or a backoff.',
   };
+  const UNVERIFIED =
+    'Cannot confirm that all of these copies come from this server. It may have restarted, or its address may now lead to another one.';
 
   const params = $derived(route.place.params);
   const queue = $derived(params.queue ?? '');
@@ -206,6 +208,7 @@
     isRemovedList && !live.readOnly && !(params.q || params.key || params.job) ? pager.last?.savedChange : null,
   );
   const bringBackLabel = $derived(change ? 'Bring back all…' : 'Bring back last removal…');
+  const hasUnverifiedCopy = $derived(pager.rows.some((row) => row.removed?.copy?.isSameServer === false));
   const erase = () => eraseCopies(queue || null, change || null);
 
   let clearSelection = $state(0);
@@ -303,7 +306,7 @@
   counted={pager.last?.counted ?? true}
   describe={byState}
   {sortDefault}
-  gap={unsorted ?? pager.last?.roughlySorted}
+  gap={hasUnverifiedCopy ? UNVERIFIED : (unsorted ?? pager.last?.roughlySorted)}
   entries={lastChange && params.open ? copyEntries(lastChange) : []}
   primary={jobState === 'failed' ? retryAll : isRemovedList ? copyButtons : undefined}
   toggle={{

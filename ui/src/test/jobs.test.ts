@@ -243,6 +243,14 @@ it('a job from the add log offers to bring back its whole removal', async () => 
   await waitFor(() => expect(host.sent('bringBackPreview')).toEqual([{ type: 'bringBackPreview', id: 'c1' }]));
 });
 
+it.each([true, false])('the list says if a copy may come from another server (same: %s)', async (isSameServer) => {
+  const copy = { id: 'saved:1', isConfirmed: true, isSameServer };
+  host.handlers.jobs = () => jobsPage([jobRow({ removed: { at: NOW, seq: 0, copy } })]);
+  location.hash = '#/jobs?state=removed';
+  await open();
+  expect(screen.queryByText(/Cannot confirm that all of these copies/) === null).toBe(isSameServer);
+});
+
 it('the empty list of one change says why it has no copies', async () => {
   host.handlers.jobs = () => ({ ...jobsPage([]), missingCopies: 'The change has no saved copies.' });
   location.hash = '#/jobs?state=removed&change=c1';

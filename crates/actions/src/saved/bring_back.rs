@@ -50,6 +50,8 @@ pub struct BringBack {
     /// The first jobs, with the start of their payloads.
     pub sample: Vec<Job>,
     pub queues: BTreeSet<QueueName>,
+    /// When the last of the jobs was removed, on the server's clock.
+    pub removed_at: Option<i64>,
     /// Whether the copies may come from another server.
     pub is_unverified: bool,
     /// The skipped jobs that are known to have come back.
@@ -255,6 +257,7 @@ impl BringBack {
             self.sample.push(Job { removed_at: None, ..job.clone().truncated(SAMPLE_BYTES_MAX) });
         }
         self.queues.insert(job.queue.clone());
+        self.removed_at = self.removed_at.max(job.removed_at);
         self.steps.push(step);
         Ok(())
     }

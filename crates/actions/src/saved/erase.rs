@@ -9,6 +9,8 @@ use onceover_views::text::words::plural;
 pub struct Erasure {
     pub selection: Selection,
     pub jobs: u64,
+    /// Says how many of the jobs have not been brought back.
+    pub note: Option<String>,
     /// Whether only the address links some of the copies to this server, and the user has not named their change.
     pub is_unverified: bool,
     /// Describes the copies that may come from another server.
@@ -45,6 +47,17 @@ impl Erasure {
             ));
         }
         let is_unverified = unverified > 0 && selection.change.is_none();
-        Ok(Erasure { jobs: count(&selection)?, selection, is_unverified, warning: joined(warnings) })
+        let jobs = count(&selection)?;
+        let note = describe_remaining(jobs, archive.count_brought_back(&selection).map_err(storage)?);
+        Ok(Erasure { selection, jobs, note, is_unverified, warning: joined(warnings) })
     }
+}
+
+fn describe_remaining(jobs: u64, brought_back: u64) -> Option<String> {
+    let subject = match jobs.saturating_sub(brought_back) {
+        0 => return None,
+        1 => "1 job has".to_owned(),
+        remaining => format!("{} have", plural(remaining, "job")),
+    };
+    Some(format!("{subject} not been brought back."))
 }

@@ -19,7 +19,12 @@ pub fn explain_missing(archive: &Archive, selection: &Selection) -> Result<Optio
         return Ok(None);
     }
     // Job IDs repeat across queues, so only a change is looked for elsewhere.
-    let (Some(change), None) = (&selection.change, &selection.id) else { return Ok(Some(NO_JOB.to_owned())) };
+    let Some(change) = &selection.change else { return Ok(Some(NO_JOB.to_owned())) };
+    if let Some(id) = &selection.id
+        && archive.count(&Selection { id: None, number: None, ..selection.clone() }).map_err(storage)? > 0
+    {
+        return Ok(Some(format!("The change has saved copies, but none of job {}.", code(id))));
+    }
     let in_any_queue = Selection { change: Some(change.clone()), ..select(archive, None)? };
     if let Some(saved) = archive.page(&in_any_queue, i64::MAX).map_err(storage)?.first() {
         let queue = code(&saved.copy.job.queue.short());

@@ -285,6 +285,15 @@ impl Archive {
         self.store.read(|connection| Ok(connection.query_row(&query, [], |row| row.get::<_, i64>(0))?.unsigned_abs()))
     }
 
+    /// Counts the copies that are known to have been added again.
+    pub fn count_brought_back(&self, selection: &Selection) -> Result<u64, String> {
+        if selection.queues.is_empty() {
+            return Ok(0);
+        }
+        let query = format!("SELECT count(replayed_as) FROM jobs WHERE {}", selection.condition());
+        self.store.read(|connection| Ok(connection.query_row(&query, [], |row| row.get::<_, i64>(0))?.unsigned_abs()))
+    }
+
     /// Returns the number of the newest copy of any server, or 0.
     pub fn last_number(&self) -> Result<i64, String> {
         let query = "SELECT coalesce(max(number), 0) FROM jobs";

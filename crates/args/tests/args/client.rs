@@ -146,7 +146,7 @@ fn each_command_reads_its_own_flags() {
             Operation::Adds { queue: Some(queue()), filter: String::new(), follow: true, json: true },
         ),
         ("jobs --state=failed --find no+stock --limit=7", Operation::Jobs(jobs)),
-        ("jobs --queue=q --id=42", Operation::Job { removed: false, queue: queue(), id: id(), json: false }),
+        ("jobs --queue=q --id=42", Operation::Job { queue: queue(), id: id(), json: false }),
         ("retry --queue=q 42 --yes", change(JobChange::Retry, Some(id()), Some(JobState::Failed), "")),
         ("promote localhost --queue=q --all --yes", change(JobChange::Promote, None, Some(JobState::Delayed), "")),
         ("remove --queue=q 42 --yes", change(JobChange::Remove, Some(id()), None, "")),

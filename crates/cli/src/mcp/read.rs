@@ -11,6 +11,7 @@ use onceover_actions::jobs;
 use onceover_args::check::CheckOptions;
 use onceover_args::choice::parse_state;
 use onceover_args::jobs::SearchText;
+use onceover_args::saved::RemovedJob;
 use onceover_backend::budget::time_limit;
 use onceover_backend::{Add, AddsMode, Backend, Instant, Job, JobIdScope, JobsQuery, Key, KeyHealth, Queue, QueueName};
 use rmcp::handler::server::wrapper::Parameters;
@@ -216,15 +217,9 @@ impl McpServer {
         annotations(read_only_hint = true)
     )]
     async fn show_job(&self, Parameters(args): Parameters<JobArgs>) -> Response {
-        if let Some(change) = args.change.filter(|change| !change.is_empty()) {
-            return self.show_copy(args.queue, args.id, change).await;
-        }
-        if args.removed {
-            let (jobs, notes) = crate::removed::find(&self.backend, &self.archive, &args.queue, &args.id)
-                .await
-                .map_err(error_message)?;
-            let job = jobs.into_iter().next().ok_or_else(|| crate::removed::not_found(&args.queue, &args.id))?;
-            return Ok(with_warnings(&response::job_detail(job)?, notes.as_slice()));
+        let change = args.change.filter(|change| !change.is_empty());
+        if args.removed || change.is_some() {
+            return self.show_removed(&RemovedJob { queue: args.queue, id: args.id, change }).await;
         }
         let (mut texts, hidden) = (Vec::new(), self.backend.hidden_note(Some(&args.queue)));
         let with_note = |text: String| with_warnings(&text, hidden.as_slice());
@@ -251,6 +246,6 @@ impl McpServer {
         let changes = suggest::for_job(backend, &detail.job, self.allows_changes).await;
         let changes =
             changes.unwrap_or_else(|error| format!("\nCannot tell how a change would affect other work: {error}"));
-        Ok(response::job_detail(detail)? + &note + &changes)
+        Ok(response::job_detail(detail, None)? + &note + &changes)
     }
 }

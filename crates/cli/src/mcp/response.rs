@@ -131,8 +131,8 @@ pub async fn list<T: Row>(
     Ok(lines.join("\n"))
 }
 
-/// Returns one job, with long values truncated.
-pub fn job_detail(mut detail: JobDetail) -> Response {
+/// Returns one job, with long values truncated. `change` is set if it has selected the job's copy.
+pub fn job_detail(mut detail: JobDetail, change: Option<&str>) -> Response {
     detail.job = detail.job.truncated(VALUE_BYTES_MAX);
     let values = detail.result.iter_mut().chain(&mut detail.progress).chain([&mut detail.options]);
     values.for_each(|value| value.truncate(VALUE_BYTES_MAX));
@@ -140,7 +140,11 @@ pub fn job_detail(mut detail: JobDetail) -> Response {
     let mut text = Vec::new();
     as_text(&mut text, &detail).map_err(|error| error.to_string())?;
     let is_complete = detail.not_loaded().is_empty();
-    let removed = if detail.job.removed_at.is_some() { " --removed" } else { "" };
+    let removed = match change {
+        Some(change) => format!(" --removed --change {change}"),
+        None if detail.job.removed_at.is_some() => " --removed".to_owned(),
+        None => String::new(),
+    };
     let hint = format!(
         "\nLarge values are truncated or not loaded. `onceoverd jobs ADDRESS --queue QUEUE --id ID{removed}` prints them in full."
     );

@@ -4,9 +4,8 @@ use crate::mcp::McpServer;
 use crate::mcp::guard::{Guard, with_warnings};
 use crate::mcp::response::{Response, error_message, job_detail};
 use crate::{removed, saved};
-use onceover_actions::saved::{BringBack, detail, text};
-use onceover_args::saved::SavedOptions;
-use onceover_views::text::visible;
+use onceover_actions::saved::{BringBack, text};
+use onceover_args::saved::{RemovedJob, SavedOptions};
 use serde_json::json;
 
 impl McpServer {
@@ -35,16 +34,12 @@ impl McpServer {
         }
     }
 
-    /// Describes the copy of a job that one change has saved.
-    pub(super) async fn show_copy(&self, queue: String, id: String, change: String) -> Response {
-        let explanation =
-            removed::explain_change(&self.archive, Some(&queue), Some(change.clone())).map_err(error_message)?;
-        let missing = explanation.unwrap_or_else(|| format!("The change saved no copy of job {}.", visible(&id)));
-        let options =
-            SavedOptions { queue: Some(queue), id: Some(id), change: Some(change), ..SavedOptions::default() };
-        let copies = removed::open(&self.backend, &self.archive, &options, None).await.map_err(error_message)?;
-        let copy = copies.newest().map_err(error_message)?.ok_or(missing)?;
-        Ok(with_warnings(&job_detail(detail(&copy))?, text::notes(&copy).as_slice()))
+    pub(super) async fn show_removed(&self, job: &RemovedJob) -> Response {
+        let (jobs, notes) = removed::find(&self.backend, &self.archive, job).await.map_err(error_message)?;
+        let Some(detail) = jobs.into_iter().next() else {
+            return Err(removed::not_found(&self.archive, job).unwrap_or_else(error_message));
+        };
+        Ok(with_warnings(&job_detail(detail, job.change.as_deref())?, notes.as_slice()))
     }
 
     /// Appends how to bring back what this call has deleted.

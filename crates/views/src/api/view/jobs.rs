@@ -172,6 +172,8 @@ pub struct SavedCopy {
     pub id: String,
     /// Whether the server has confirmed the removal.
     pub is_confirmed: bool,
+    /// Whether the copy certainly comes from the connected server.
+    pub is_same_server: bool,
 }
 
 /// Says which of the jobs that a change deletes will be saved.
