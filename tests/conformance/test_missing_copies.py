@@ -156,6 +156,20 @@ def test_commands_select_an_older_copy_of_a_reused_id(t):
 
 
 @on("bullmq")
+def test_the_advice_for_one_job_of_a_change_does_not_select_a_later_job(t, broker):
+    changes = []
+    for version in ("older", "newer"):
+        changes.append(run(*in_queue(t, "remove", t.server.add("q", {"v": version}, jobId="u"), "--yes")).stderr.split()[-1])
+    # A process that is killed before its add leaves this behind.
+    with contextlib.closing(sqlite3.connect(broker.activity_env["ONCEOVER_SAVED_JOBS"], isolation_level=None)) as database:
+        database.execute("UPDATE jobs SET replays = 1 WHERE change = ?", changes[:1])
+    refusal = run(*in_queue(t, "replay", "--change", changes[0], "--yes"), code=3).stderr
+    advice = refusal.split("`onceoverd replay` with `")[1].split("`")[0]
+    run(*in_queue(t, "replay", *advice.replace("ID", "u").split(), "--yes"))
+    assert t.server.data("q", "u") == {"v": "older"}
+
+
+@on("bullmq")
 def test_reports_name_the_password_that_their_commands_omit(t):
     t.server.redis("DEL", f"bull:q:{t.server.add('q')}")
     t.server.add("q", key="user-undefined")

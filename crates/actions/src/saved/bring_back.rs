@@ -38,7 +38,7 @@ const CONCURRENT: &str = "Another command or window has just brought the job bac
 const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free. You can remove the other job first, but its \
     payload may be newer.";
 const SAME_KEY: &str =
-    "The copy is kept. Bring it back on its own once the key is free: on the Removed tab, or with `--removed ID`.";
+    "An earlier job of this change has the same key. The copy is kept. Bring it back on its own once the key is free";
 const OLDER_PAYLOAD: &str =
     "The copy is kept. Bringing it back on its own would make its older payload the last to run.";
 const IS_OLDER: &str = "This job has the older payload, and can run after the newer one or in its place.";
@@ -232,7 +232,7 @@ impl BringBack {
             && !(self.repeats && (self.is_single || !repetition.is_on_server()))
         {
             self.already_back += u64::from(repetition.is_certain());
-            self.skipped.add(repetition.name(), saved, repetition.with_advice(self.is_single));
+            self.skipped.add(repetition.name(), saved, repetition.with_advice(saved, self.is_single));
             return Ok(());
         }
         let can_be_duplicate = job.key.is_some() || request.job.id.is_some();
@@ -330,7 +330,8 @@ impl BringBack {
         if let Some(key) = &plan.prediction.add.key
             && !facts.planned_keys.insert(key.clone())
         {
-            self.skipped.add("same key", saved, format!("An earlier job of this change has the same key. {SAME_KEY}"));
+            let reason = format!("{SAME_KEY}: on the Removed tab, or with `{}`.", text::selection(saved));
+            self.skipped.add("same key", saved, reason);
             return Ok(false);
         }
         if let Some(later) = later {

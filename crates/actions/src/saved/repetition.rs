@@ -69,20 +69,18 @@ impl Repetition {
     }
 
     /// Explains why the job is skipped. `is_single` is false if the user has selected a whole change.
-    pub fn with_advice(&self, is_single: bool) -> String {
+    pub fn with_advice(&self, saved: &SavedJob, is_single: bool) -> String {
+        let only_that_job =
+            format!("bring back only that job (`onceoverd replay` with `{} --again`)", text::selection(saved));
         let advice = match self.kind {
-            Kind::Sent => {
-                "If it is not in the queue and has not run, bring back only that job (`onceoverd replay` with `--removed ID --again`)."
-            }
+            Kind::Sent => &format!("If it is not in the queue and has not run, {only_that_job}."),
             Kind::Ambiguous => "If it is a different job, use `onceoverd replay` with `--again`.",
             Kind::Missing => {
                 "No job has that ID and payload now, so it may have run. If the server has lost it in a failover or restart \
                  instead, use `onceoverd replay` with `--again`, which also repeats any such job that has run."
             }
             _ if is_single => "To add it a second time, use `onceoverd replay` with `--again`.",
-            Kind::Original | Kind::Replayed => {
-                "To add it anyway, bring back only that job (`onceoverd replay` with `--removed ID --again`)."
-            }
+            Kind::Original | Kind::Replayed => &format!("To add it anyway, {only_that_job}."),
             Kind::BroughtBack => return self.reason.clone(),
         };
         format!("{} {advice}", self.reason)

@@ -88,6 +88,11 @@ fn listed_ids(ids: &[String], total: u64) -> String {
     format!("{}{others}", shown.join(", "))
 }
 
+/// Returns the flags that select one job of a copy's change. The job's ID alone would select a later job that has reused it.
+pub(super) fn selection(saved: &SavedJob) -> String {
+    format!("--change {} --removed ID", saved.change)
+}
+
 pub fn tie_refusal(tie: Tie) -> String {
     format!(
         "The job belonged to a {tie}, so it cannot be added again on its own. Its payload can still be read and copied."
