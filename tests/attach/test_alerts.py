@@ -1,5 +1,5 @@
 """The alerts, mutes and recorded history of a BullMQ connection."""
-from attach.servers import Program, make
+from attach.servers import Program, make, onceoverd
 from kit.assertions import contains, same, until
 
 STUCK = "at-stray-owner-lost"
@@ -57,8 +57,9 @@ def test_removing_jobs_does_not_resolve_missing_workers(broker, redis):
     redis("XTRIM", "bull:mail:events", "MAXLEN", 1)
     request("allowChanges", allowed=True)
     same(request("removeJob", id="mail/a")["ok"], True)
-    [past] = until("the restart time begins", lambda: request("alerts")["resolved"])
-    same((alert["code"], past["end"]), ("no-workers", "lastSeen"))
+    until("the alert counts the remaining job", lambda: "with 1 job" in str(request("alerts")["active"]))
+    same((alert["code"], request("alerts")["resolved"]), ("no-workers", []))
+    contains(onceoverd("check", redis.url)[2], "The check will fail if this lasts")
 
 
 def test_retried_jobs(broker, redis, bullmq):

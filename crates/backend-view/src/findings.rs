@@ -62,8 +62,7 @@ pub struct QueueState<'a> {
 fn unjudged_kinds(judgment: &Judgment, queue: &Queue) -> Vec<AlertKind> {
     let mut kinds = Vec::new();
     for (code, weight, _) in &judgment.doubts {
-        // Removing the oldest jobs starts the restart time again, although no worker has returned.
-        if *weight == Weight::Missing || *code == Code::NoWorkers {
+        if *weight == Weight::Missing {
             kinds.push(code.kind());
         }
         if *code == Code::Unknown && queue.workers.unwrap_or(0) == 0 {
@@ -91,6 +90,7 @@ impl Findings {
             judgment.doubts.into_iter().find(|(_, weight, _)| *weight == Weight::Missing).map(|(.., text)| text);
         QueueMetrics {
             findings: judgment.findings,
+            missing_workers: judgment.missing_workers,
             unjudged_kinds,
             lacks_findings: error.is_some(),
             doubt: doubt.or(error),

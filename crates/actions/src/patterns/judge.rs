@@ -41,6 +41,8 @@ pub struct Judgment {
     pub findings: Vec<Finding>,
     /// What could not be judged, and why.
     pub doubts: Vec<(Code, Weight, String)>,
+    /// The finding that follows if the missing workers are not just restarting.
+    pub missing_workers: Option<Finding>,
 }
 
 impl Judgment {

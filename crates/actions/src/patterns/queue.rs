@@ -29,6 +29,9 @@ pub fn judge(facts: &Facts<'_>, health: QueueHealth, judgment: &mut Judgment) {
         (_, Some(_)) => judgment.doubt(Code::Unknown, Weight::Missing, text()),
         (_, None) => {}
     }
+    if health.status == QueueStatus::NoWorkers && judgment.findings.is_empty() {
+        judgment.missing_workers = stuck(facts, health, text());
+    }
 }
 
 fn stuck(facts: &Facts<'_>, health: QueueHealth, mut fix: String) -> Option<Finding> {

@@ -34,6 +34,19 @@ pub(super) struct AlertLog {
 }
 
 impl AlertLog {
+    /// Keeps each alert about missing workers active until a job has run. Removing the oldest jobs starts the restart time again,
+    /// although no worker has returned.
+    pub fn continue_missing_workers(&self, check: &mut Check) {
+        for queue in &mut check.queues {
+            if let Some(finding) = queue.missing_workers.take()
+                && let Some(open) = self.active.get(&(finding.kind, queue.queue.clone()))
+                && queue.moved_at <= open.problem.began_at()
+            {
+                queue.findings.push(finding);
+            }
+        }
+    }
+
     /// Starts, updates and ends alerts, and returns whether any started or ended. After a pause in the checks, nobody knows when a
     /// problem went away, so its alert ends when it was last seen.
     pub fn update(&mut self, check: &Check, was_paused: bool) -> bool {

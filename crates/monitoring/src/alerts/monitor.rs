@@ -34,6 +34,10 @@ pub struct QueueMetrics {
     pub completed: Option<u64>,
     pub failed: Option<u64>,
     pub findings: Vec<Finding>,
+    /// The finding that follows if the missing workers are not just restarting.
+    pub missing_workers: Option<Finding>,
+    /// When a job was last seen to start or finish.
+    pub moved_at: Option<i64>,
     /// Why an error may have been missed.
     pub doubt: Option<String>,
     /// The kinds of alerts whose absence does not show that their problem is gone.
@@ -52,6 +56,7 @@ impl QueueMetrics {
             pulled: queue.count(JobState::Completed) + queue.count(JobState::Failed),
             completed: reported(JobState::Completed),
             failed: reported(JobState::Failed),
+            moved_at: queue.timing.moved_at,
             ..QueueMetrics::default()
         }
     }

@@ -105,6 +105,7 @@ impl Tracker {
             self.begin_series(now);
         }
         let previous_check = previous_check.filter(|at| now - at <= PAUSE_MIN);
+        self.log.continue_missing_workers(&mut check);
         let has_changed = self.log.update(&check, previous_check.is_none());
         self.has_read_all = !(check.lacks_queues || check.lacks_keys || check.lacks_findings);
         let doubts = check

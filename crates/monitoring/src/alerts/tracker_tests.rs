@@ -148,9 +148,9 @@ fn unread_keys_do_not_resolve_an_alert() {
 
 #[test]
 fn a_queue_that_cannot_be_judged_does_not_resolve_its_alert() {
-    let restarting = QueueMetrics { unjudged_kinds: vec![AlertKind::NoWorker], ..queue(1, true) };
+    let unknown = QueueMetrics { unjudged_kinds: vec![AlertKind::NoWorker], ..queue(1, true) };
     let unsearched = QueueMetrics { lacks_findings: true, ..queue(1, true) };
-    for (code, unjudged) in [(Code::NoWorkers, restarting), (Code::FailureRate, unsearched)] {
+    for (code, unjudged) in [(Code::NoWorkers, unknown), (Code::FailureRate, unsearched)] {
         let mut tracker = tracker();
         run(&mut tracker, 1..2, |_| with(error(code)));
         run(&mut tracker, 2..4, |_| unjudged.clone());
@@ -163,6 +163,21 @@ fn a_queue_that_cannot_be_judged_does_not_resolve_its_alert() {
         run(&mut tracker, 20..21, |_| with(error(code)));
         assert_eq!(tracker.view(0, 21 * MINUTE).active[0].started_at, 20 * MINUTE);
     }
+}
+
+#[test]
+fn a_new_restart_time_ends_an_alert_only_if_a_job_has_run() {
+    let since = |minute| Finding { span: Span::of([minute * MINUTE]), ..error(Code::NoWorkers) };
+    let restarting =
+        |minute, moved_at| QueueMetrics { missing_workers: Some(since(minute)), moved_at, ..queue(1, true) };
+    let mut tracker = tracker();
+    run(&mut tracker, 1..3, |_| restarting(1, Some(MINUTE)));
+    assert_eq!(tracker.summary().count, 0);
+    run(&mut tracker, 3..4, |_| with(since(1)));
+    run(&mut tracker, 4..5, |_| restarting(3, Some(MINUTE)));
+    assert_eq!((tracker.summary().count, log(&mut tracker, 5).len()), (1, 0));
+    run(&mut tracker, 5..6, |_| restarting(5, Some(5 * MINUTE)));
+    assert_eq!((tracker.summary().count, log(&mut tracker, 6)[0].2), (0, AlertEnd::Resolved));
 }
 
 #[test]
