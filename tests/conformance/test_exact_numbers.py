@@ -3,6 +3,8 @@ import json
 
 import pytest
 
+from conformance.drivers import Onceover
+from conformance.test_consequences import local
 from conformance.test_saved_jobs import EXACT, in_queue, on, rows, run
 from kit.assertions import contains
 from kit.mcp import Mcp
@@ -37,6 +39,23 @@ def test_the_drawer_shows_every_digit(t, number):
     for text in [*texts, copy["data"], copy["raw"]]:
         contains(text["text"], number)
     assert json.loads(texts[2]["text"])["data"] == json.loads(payload)
+
+
+@on("bunqueue", "onceover")
+def test_a_long_decimal_is_not_rounded_silently(t):
+    payload = f'{{"rate": 0.{DIGITS}}}'
+    job = t.server.add("q", {"rate": 1})
+    contains(run("add", t.address, "q", "--data", payload, "--yes").stderr, "will be rounded")
+    assert "rounded" not in run("add", t.address, "q", "--data", '{"rate": 0.10000000000000001}', "--yes").stderr
+    t.connect(allow_changes=True)
+    for ui in [t, local(t)] if isinstance(t.server, Onceover) else [t]:
+        target = t.id(job) if ui is t else job
+        detail = ui.rpc("job", id=target)
+        request = {"id": target, "generation": detail["generation"], "dataMark": detail["dataMark"]}
+        contains(ui.rpc("editJobData", **request, dataText=payload)["message"], "would be rounded")
+        assert t.server.data("q", job) == {"rate": 1}
+    ui.change("editJobData", **request, dataText='{"rate": 0.10000000000000001}')
+    assert t.server.data("q", job) == {"rate": 0.1}
 
 
 def test_the_last_digit_counts_for_the_status_of_an_add(broker):

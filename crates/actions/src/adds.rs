@@ -3,6 +3,7 @@
 use crate::saved::text::forecast;
 use crate::why::recent_adds;
 use crate::{ActionError, queue_name};
+use onceover_backend::exact_json::find_long_decimal;
 use onceover_backend::saved::is_saving;
 use onceover_backend::status::{AddStatus, NewerWork, StatusList, StatusReport};
 use onceover_backend::{
@@ -162,6 +163,14 @@ impl Warnings {
             *last += &format!(" {}", copies.text);
         }
         losses.extend(expiry_warning(backend, plan).await?.map(str::to_owned));
+        if !backend.system().is_on_redis()
+            && let Some(number) = find_long_decimal(&plan.request.job.data)
+        {
+            losses.push(format!(
+                "The number {} will be rounded. To keep every digit, send it as a string.",
+                code(number)
+            ));
+        }
         if plan.prediction.has_unchecked_dependents {
             losses.push(Consequence::UncheckedDependents.to_string());
         }

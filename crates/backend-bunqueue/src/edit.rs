@@ -6,6 +6,7 @@
 use crate::packed::PackedRecord;
 use crate::{Client, ServerKind, checked, parse};
 use bytes::BytesMut;
+use onceover_backend::exact_json::find_long_decimal;
 use onceover_backend::{Error, Job, JobState, Outcome};
 use onceover_wire::json::{to_json, to_json_value};
 use onceover_wire::msgpack::write::{self, MapWriter};
@@ -20,6 +21,9 @@ impl Client {
     /// Replaces a job's payload with `data` (JSON), if a read just before finds the job and its payload unchanged.
     pub async fn edit_data(&self, job: &Job, data: &str) -> Result<Outcome, Error> {
         let edited = self.pack_payload(data)?;
+        if let Some(number) = find_long_decimal(data) {
+            return Err(Error::invalid("data", format!("The number {number} would be rounded. Write it as a string.")));
+        }
         checked::retry(|| self.update_if_unchanged(job, &edited)).await
     }
 

@@ -4,37 +4,49 @@ use serde_json::Value;
 
 /// A double keeps every number with up to this many digits.
 const SAFE_DIGITS: usize = 15;
+/// The exact value of a double has fewer significant digits than this.
+const DOUBLE_DIGITS_MAX: usize = 800;
 
 /// Returns `None` if the text is not JSON, or if parsing would round one of its numbers.
 pub fn parse_unrounded(json: &str) -> Option<Value> {
-    json.parse().ok().filter(|_| !has_number(json, is_rounded))
+    json.parse().ok().filter(|_| !numbers(json).any(is_rounded))
 }
 
-/// Returns whether parsing would round a number that has a fraction or an exponent.
-pub fn has_long_decimal(json: &str) -> bool {
-    has_number(json, |literal| literal.contains(['.', 'e', 'E']) && is_rounded(literal))
-}
-
-fn has_number(json: &str, is_match: impl Fn(&str) -> bool) -> bool {
-    let bytes = json.as_bytes();
-    let mut is_in_string = false;
-    let mut at = 0;
-    while at < bytes.len() {
-        let mut length = 1;
-        match bytes[at] {
-            b'\\' => length = 2,
-            b'"' => is_in_string = !is_in_string,
-            b'-' | b'0'..=b'9' if !is_in_string => {
-                length = bytes[at..].iter().take_while(|byte| b"0123456789+-.eE".contains(byte)).count();
-                if is_match(&json[at..at + length]) {
-                    return true;
-                }
-            }
-            _ => {}
-        }
-        at += length;
+/// Returns whether a number with a fraction or an exponent is more precise than a double. Some languages print the double 0.1 as
+/// 0.10000000000000001, which is not.
+pub fn is_long_decimal(literal: &str) -> bool {
+    if !is_rounded(literal) || !literal.contains(['.', 'e', 'E']) {
+        return false;
     }
-    false
+    let Ok(double) = literal.parse::<f64>() else { return false };
+    let digits = significant_digits(literal);
+    let precision = digits.len().saturating_sub(1).min(DOUBLE_DIGITS_MAX);
+    digits != significant_digits(&format!("{double:.precision$e}"))
+}
+
+pub fn find_long_decimal(json: &str) -> Option<&str> {
+    numbers(json).find(|literal| is_long_decimal(literal))
+}
+
+/// Returns the numbers of a JSON text as they are written.
+pub fn numbers(json: &str) -> impl Iterator<Item = &str> {
+    let bytes = json.as_bytes();
+    let mut at = 0;
+    std::iter::from_fn(move || {
+        let mut is_in_string = false;
+        loop {
+            match bytes.get(at)? {
+                b'\\' => at += 1,
+                b'"' => is_in_string = !is_in_string,
+                b'-' | b'0'..=b'9' if !is_in_string => break,
+                _ => {}
+            }
+            at += 1;
+        }
+        let start = at;
+        at += bytes[at..].iter().take_while(|byte| b"0123456789+-.eE".contains(byte)).count();
+        Some(&json[start..at])
+    })
 }
 
 fn is_rounded(literal: &str) -> bool {

@@ -1,6 +1,6 @@
 //! Tests the detection of rounded numbers, and the comparisons that rely on it.
 
-use super::parse_unrounded;
+use super::{find_long_decimal, parse_unrounded};
 use crate::Content;
 use crate::incidental::Essence;
 
@@ -15,6 +15,15 @@ fn only_numbers_that_lose_digits_are_refused() {
         ("{", false),
     ] {
         assert_eq!(parse_unrounded(json).is_some(), is_exact, "{json}");
+    }
+}
+
+#[test]
+fn a_printed_double_is_not_a_long_decimal() {
+    let doubles = r#"[0.10000000000000001, 1.1000000000000000888178, 12345678901234567890123, 0.000000000000000000, "0.1234567890123456789012"]"#;
+    assert_eq!(find_long_decimal(doubles), None);
+    for number in ["9.0000000000000001", "-1.2345678901234567890123E+5", &format!("0.{}", "7".repeat(70_000))] {
+        assert_eq!(find_long_decimal(&format!("[true, 1.5, {number}]")), Some(number));
     }
 }
 

@@ -208,10 +208,22 @@ function protocol2(data: Literal | null): string[] {
 
 /** Integers that a float cannot hold exactly. */
 export function greatIntegers(value: Literal): string[] {
-  if (value.kind === 'number') return /^-?\d+$/.test(value.text) && !isExact(value.text) ? [value.text] : [];
-  if (value.kind === 'list') return value.items.flatMap(greatIntegers);
-  return value.kind === 'object' ? value.members.flatMap(([, member]) => greatIntegers(member)) : [];
+  return numbers(value).filter((text) => /^-?\d+$/.test(text) && !isExact(text));
 }
+
+/** Returns the decimals that have more digits than any float needs. */
+export function longDecimals(value: Literal): string[] {
+  const digits = (text: string): string => text.replace(/e.*|[-.]/gi, '').replace(/^0+|0+$/g, '');
+  return numbers(value).filter((text) => /[.e]/i.test(text) && digits(text).length > FLOAT_DIGITS_MAX);
+}
+
+function numbers(value: Literal): string[] {
+  if (value.kind === 'number') return [value.text];
+  if (value.kind === 'list') return value.items.flatMap(numbers);
+  return value.kind === 'object' ? value.members.flatMap(([, member]) => numbers(member)) : [];
+}
+
+const FLOAT_DIGITS_MAX = 17;
 
 const isExact = (integer: string) => BigInt(Number(integer)) === BigInt(integer);
 

@@ -1,5 +1,5 @@
 // Shared by the BullMQ and Conveyor writers. Both are TypeScript libraries that store the payload as plain JSON.
-import { greatIntegers, type Options } from './code';
+import { greatIntegers, longDecimals, type Options } from './code';
 import { literal, parseLiteral, type Literal } from './literal';
 import { jsonString } from './text';
 import { TYPESCRIPT, write, type Writer } from './writers';
@@ -22,7 +22,9 @@ export function pickOptions(system: string, all: Options, supported: string[]): 
 /** Parses a payload without giving `$bytes` and similar fields a special meaning. An empty text is an empty object. */
 export function plainPayload(text: string | null): { data: Literal; notes: string[] } {
   const data = parseLiteral(text?.trim() ? text : '{}', { tags: false });
-  return { data, notes: greatIntegers(data).map((digits) => `JavaScript rounds the integer ${digits}`) };
+  const integers = greatIntegers(data).map((digits) => `JavaScript rounds the integer ${digits}`);
+  const decimals = longDecimals(data).map((digits) => `JavaScript rounds the number ${digits}`);
+  return { data, notes: [...integers, ...decimals] };
 }
 
 /** Writes the arguments of `queue.add`, one per line unless they are short. */

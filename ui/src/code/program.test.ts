@@ -31,6 +31,14 @@ it('warns about a job ID that BullMQ rejects, and about rounded integers', () =>
   expect(text).toContain('// JavaScript rounds the integer 9007199254740993');
 });
 
+it('warns only about a decimal that is longer than a float', () => {
+  const text = program(
+    { system: 'bullmq' },
+    { dataText: '[0.10000000000000001, 1.50000000000000000000, 0.123456789012345678]' },
+  );
+  expect(text.match(/JavaScript rounds.*/g)).toEqual([expect.stringContaining('number 0.123456789012345678')]);
+});
+
 it("uses Conveyor's names for deduplication options", () => {
   const conveyor = (add: Partial<NewAdd>) => program({ system: 'conveyor' }, add);
   expect(conveyor({ dedupId: 'k', ttlMs: 500 })).toContain('{ deduplication: { key: "k", ttl: 500 } }');

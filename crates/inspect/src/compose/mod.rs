@@ -6,6 +6,7 @@ pub(crate) mod runs;
 use crate::query::core_access::read_core;
 use crate::query::data::full_payload;
 use onceover_backend::Refusal;
+use onceover_backend::exact_json::find_long_decimal;
 use onceover_broker::{BrokerHandle, CoreView};
 use onceover_engine::model::job_spec::Payload;
 use onceover_views::api::result::not_found;
@@ -45,15 +46,15 @@ fn original_payload(core: &CoreView<'_>, seq: u64) -> Result<Option<Payload>, St
 }
 
 /// Parses the edited payload of a job. Values that are unchanged from `base` keep their encoding, and blank text means
-/// no payload. Fails if the text is invalid JSON or too large, or if an integer would be rounded.
+/// no payload. Fails if the text is invalid JSON or too large, or if a number would be rounded.
 pub fn parse_job_data(text: &str, base: Option<&[u8]>) -> Result<Option<Payload>, String> {
     let Some(exact) = parse_exact(text, base)? else { return Ok(None) };
-    let mut rounded = None;
+    let mut rounded = find_long_decimal(text).map(str::to_owned);
     for_each_rounded(&exact, &mut |_, sent, _| {
-        rounded.get_or_insert_with(|| format!("The number {sent} would be rounded. Write it as a string."));
+        rounded.get_or_insert_with(|| sent.to_string());
     });
-    if let Some(error) = rounded {
-        return Err(error);
+    if let Some(number) = rounded {
+        return Err(format!("The number {number} would be rounded. Write it as a string."));
     }
     payload::parse(text, base).map(|bytes| Some(Payload::from(bytes))).map_err(|error| error.to_string())
 }

@@ -1,6 +1,6 @@
 //! Matches a payload's fields against a search term that is written as JSON, such as `"user": 42`.
 
-use super::FLOAT32;
+use super::{FLOAT32, LONG_DECIMAL};
 use crate::api::view::ApiError;
 use crate::text::fold;
 use onceover_wire::long_integer::LONG_INTEGER;
@@ -107,7 +107,7 @@ impl JsonValue<Regex> {
 /// Returns the text of the string, number or literal at the start of `value`.
 pub fn scalar_text(value: &[u8]) -> Option<Cow<'_, [u8]>> {
     let text = match Reader::new(value).token().ok()? {
-        Token::Str(text) | Token::Ext(LONG_INTEGER, text) => return Some(Cow::Borrowed(text)),
+        Token::Str(text) | Token::Ext(LONG_INTEGER | LONG_DECIMAL, text) => return Some(Cow::Borrowed(text)),
         Token::Int(number) => number.to_string(),
         Token::Float(number) if value.first() == Some(&FLOAT32) => (number as f32).to_string(),
         Token::Float(number) => number.to_string(),

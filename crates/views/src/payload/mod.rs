@@ -16,12 +16,14 @@ use onceover_wire::msgpack::Raw;
 
 pub use edit::{edit, export};
 pub use field::{JsonField, JsonValue};
-pub use parse::{parse, parse_exact, parse_for_display};
+pub use parse::{parse, parse_exact, parse_for_reading};
 pub use search::{Needle, contains, find};
 pub use show::{line, quoted, text, utc};
 
 /// The MessagePack type byte of a 32-bit float, which the reader widens to 64 bits.
 const FLOAT32: u8 = 0xca;
+/// The extension type in which [`parse_for_reading`] keeps the text of a long decimal, from the range that MessagePack reserves.
+const LONG_DECIMAL: i8 = -62;
 
 /// Formats a payload as indented JSON, as the HTTP API represents it. Returns `None` unless it is exactly one MessagePack
 /// value.

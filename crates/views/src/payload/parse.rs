@@ -4,11 +4,11 @@
 //! If the original payload is given, unchanged values keep their bytes, because clients encode the same number in different
 //! ways.
 
-use super::date;
 use super::merge::write;
+use super::{LONG_DECIMAL, date};
 use base64::Engine as _;
 use base64::engine::general_purpose::{GeneralPurpose, NO_PAD};
-use onceover_backend::exact_json::has_long_decimal;
+use onceover_backend::exact_json::{find_long_decimal, is_long_decimal, numbers};
 use onceover_wire::long_integer::{LONG_INTEGER, NumberLiterals};
 use onceover_wire::msgpack::Raw;
 use onceover_wire::timestamp::EXT_TIMESTAMP;
@@ -41,25 +41,28 @@ pub enum Node {
 /// # Errors
 /// The text is not one JSON value, or is nested deeper than 128 levels.
 pub fn parse(text: &str, base: Option<&[u8]>) -> Result<Vec<u8>, ParseError> {
-    read(text, base, None)
+    read(text, base, Literals::default())
 }
 
-/// Parses a payload for an add or a search. Unlike [`parse`], it keeps integers beyond 64 bits as long integers, so the result
-/// must go through the decoder before it is stored.
+/// Parses a payload for an add. Unlike [`parse`], it keeps integers beyond 64 bits as long integers, so the result must go
+/// through the decoder before it is stored.
 ///
 /// # Errors
 /// As for [`parse`].
 pub fn parse_exact(text: &str, base: Option<&[u8]>) -> Result<Vec<u8>, ParseError> {
-    read(text, base, Some(NumberLiterals::new(text.as_bytes())))
+    read(text, base, Literals { integers: Some(NumberLiterals::new(text.as_bytes())), ..Literals::default() })
 }
 
-/// Returns `None` if a payload must be displayed as it was written, because it is not JSON or a decimal would lose digits.
-#[must_use]
-pub fn parse_for_display(text: &str) -> Option<Vec<u8>> {
-    parse_exact(text, None).ok().filter(|_| !has_long_decimal(text))
+/// Parses a payload to display or search it. Unlike [`parse_exact`], it also keeps long decimals, so the result must not be sent.
+///
+/// # Errors
+/// As for [`parse`].
+pub fn parse_for_reading(text: &str) -> Result<Vec<u8>, ParseError> {
+    let all = if find_long_decimal(text).is_some() { numbers(text).collect() } else { Vec::new() };
+    read(text, None, Literals { integers: Some(NumberLiterals::new(text.as_bytes())), all: all.into_iter() })
 }
 
-fn read(text: &str, base: Option<&[u8]>, mut literals: Option<NumberLiterals<'_>>) -> Result<Vec<u8>, ParseError> {
+fn read(text: &str, base: Option<&[u8]>, mut literals: Literals<'_>) -> Result<Vec<u8>, ParseError> {
     let mut json = serde_json::Deserializer::from_str(text);
     let node = json.deserialize_any(NodeVisitor(&mut literals)).map_err(|error| ParseError(error.to_string()))?;
     json.end().map_err(|error| ParseError(error.to_string()))?;
@@ -68,12 +71,24 @@ fn read(text: &str, base: Option<&[u8]>, mut literals: Option<NumberLiterals<'_>
     Ok(out)
 }
 
-struct NodeVisitor<'r, 't>(&'r mut Option<NumberLiterals<'t>>);
+/// Finds the numbers whose digits are to be kept.
+#[derive(Default)]
+struct Literals<'t> {
+    integers: Option<NumberLiterals<'t>>,
+    /// The numbers that the parser has not reached. Empty unless a long decimal is to be kept.
+    all: std::vec::IntoIter<&'t str>,
+}
 
-impl<'t> NodeVisitor<'_, 't> {
-    /// Returns the digits of the number that was just parsed, if it is a long integer that is to be kept.
-    fn long_integer(self, value: f64) -> Option<&'t str> {
-        self.0.as_mut()?.next_long(value)
+struct NodeVisitor<'r, 't>(&'r mut Literals<'t>);
+
+impl NodeVisitor<'_, '_> {
+    /// Returns the number that was just parsed with all its digits, if they are to be kept. Must be called for every number.
+    fn long_number(self, value: f64) -> Option<Node> {
+        let decimal = self.0.all.next().filter(|literal| is_long_decimal(literal));
+        if let Some(digits) = self.0.integers.as_mut()?.next_long(value) {
+            return Some(Node::Ext(LONG_INTEGER, digits.as_bytes().into()));
+        }
+        decimal.map(|digits| Node::Ext(LONG_DECIMAL, digits.as_bytes().into()))
     }
 }
 
@@ -101,18 +116,17 @@ impl<'de> Visitor<'de> for NodeVisitor<'_, '_> {
     }
 
     fn visit_u64<E>(self, value: u64) -> Result<Node, E> {
-        self.long_integer(value as f64);
+        self.long_number(value as f64);
         Ok(Node::UInt(value))
     }
 
     fn visit_i64<E>(self, value: i64) -> Result<Node, E> {
-        self.long_integer(value as f64);
+        self.long_number(value as f64);
         Ok(u64::try_from(value).map_or(Node::Int(value), Node::UInt))
     }
 
     fn visit_f64<E>(self, value: f64) -> Result<Node, E> {
-        let digits = self.long_integer(value);
-        Ok(digits.map_or(Node::Float(value), |digits| Node::Ext(LONG_INTEGER, digits.as_bytes().into())))
+        Ok(self.long_number(value).unwrap_or(Node::Float(value)))
     }
 
     fn visit_str<E>(self, value: &str) -> Result<Node, E> {

@@ -2,7 +2,7 @@
 //! that one request can search thousands of payloads.
 
 use super::field::{JsonField, JsonValue, any_of, fields, scalar_text};
-use super::{FLOAT32, line, parse_exact};
+use super::{FLOAT32, LONG_DECIMAL, line, parse_for_reading};
 use crate::api::view::ApiError;
 use crate::text::fold;
 use onceover_backend::{Content, decode_escapes};
@@ -113,7 +113,7 @@ pub fn json_contains(json: &Content, needle: &Needle) -> bool {
 
 /// Converts JSON for a search. Returns `None` if it has to be searched as text.
 pub fn packed(json: &Content, needle: &Needle) -> Option<Vec<u8>> {
-    parse_exact(json.text().filter(|_| !needle.is_plain())?, None).ok()
+    parse_for_reading(json.text().filter(|_| !needle.is_plain())?).ok()
 }
 
 /// Returns the first field that matches the term as `"name": value`, and the position of the match in that text. A match outside
@@ -144,7 +144,9 @@ pub fn find<T>(payload: &[u8], needle: &Needle, on_match: impl FnOnce(&[u8]) -> 
     let mut digits = [0_u8; 32];
     while let Some(&type_byte) = reader.rest().first() {
         let found = match reader.token().ok()? {
-            Token::Str(text) | Token::Ext(LONG_INTEGER, text) => Some(text).filter(|text| needle.is_in(text)),
+            Token::Str(text) | Token::Ext(LONG_INTEGER | LONG_DECIMAL, text) => {
+                Some(text).filter(|text| needle.is_in(text))
+            }
             Token::Int(value) if needle.can_be_in_number => match_number(&mut digits, format_args!("{value}"), needle),
             Token::Float(value) if needle.can_be_in_number && type_byte == FLOAT32 => {
                 match_number(&mut digits, format_args!("{}", value as f32), needle)

@@ -1,7 +1,7 @@
 //! Formats a payload for display. Values that JSON cannot represent (bytes, extensions, timestamps and invalid UTF-8) appear in
 //! angle brackets, so that they are not mistaken for strings.
 
-use super::FLOAT32;
+use super::{FLOAT32, LONG_DECIMAL};
 use crate::text::words::count;
 use onceover_hidden_chars::flag_hidden;
 use onceover_wire::long_integer;
@@ -166,6 +166,9 @@ impl Printer {
             Token::Float(value) => self.put(format_args!("{value:?}")),
             Token::Str(bytes) => self.string(bytes),
             Token::Bin(bytes) => self.put(format_args!("<bytes {}>", count(bytes.len() as u64))),
+            Token::Ext(LONG_DECIMAL, bytes) if bytes.iter().all(|byte| b"0123456789+-.eE".contains(byte)) => {
+                self.out.push_str(&String::from_utf8_lossy(bytes))
+            }
             Token::Ext(kind, bytes) => match long_integer::digits(kind, bytes) {
                 Some(digits) => self.out.push_str(digits),
                 None => self.extension(kind, bytes),

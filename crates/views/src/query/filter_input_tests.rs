@@ -131,6 +131,20 @@ fn a_truncated_number_does_not_match_its_start() {
 }
 
 #[test]
+fn every_digit_of_a_long_decimal_counts() {
+    let finds = |term: &str, number: &str| {
+        let filter = Filter::parse(&format!(r#""n": {term}"#), FIELDS).unwrap();
+        let stored = format!(r#"{{"a": [1, -2, 3.5], "n": {number}}}"#);
+        payload::search::json_contains(&stored.as_str().into(), filter.words().next().unwrap())
+    };
+    let numbers = ["1234567890.12345678901231", "1234567890.12345678901232", "1234567890.1234567"];
+    for term in numbers {
+        assert_eq!(numbers.map(|number| finds(term, number)), numbers.map(|number| number == term), "{term}");
+    }
+    assert!(finds("0.1", "0.10000000000000001") && finds("0.10000000000000001", "0.1"));
+}
+
+#[test]
 fn times_get_the_offset_of_their_date() {
     use crate::query::filter_times::{TimeZone, with_utc_offsets};
     let zone = TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap();

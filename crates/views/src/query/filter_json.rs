@@ -6,6 +6,7 @@ use crate::payload::{JsonField, JsonValue};
 use crate::query::filter::bad_filter;
 use crate::query::filter_tokens::{MISSING_QUOTE, quoted_length};
 use onceover_backend::decode_escapes;
+use onceover_backend::exact_json::is_long_decimal;
 
 const DEPTH_MAX: usize = 32;
 
@@ -110,6 +111,7 @@ impl Parser<'_> {
 fn other_spelling(text: &str) -> Option<String> {
     match text {
         "None" => Some("null".to_owned()),
+        _ if is_long_decimal(text) => None,
         _ if text.contains(['.', 'e', 'E']) => text.parse::<f64>().ok().map(|number| number.to_string()),
         _ => None,
     }

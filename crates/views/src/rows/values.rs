@@ -138,10 +138,9 @@ impl Data<'_> {
             Data::Packed(data, _) => payload::line(data, PREVIEW_CHARS_MAX),
             Data::Stored(stored, _) => payload::line(stored.read().unwrap_or_default(), PREVIEW_CHARS_MAX),
             Data::Json(json) if json.known_text().is_empty() => text_or_size(json).into_owned(),
-            Data::Json(json) => match payload::parse_for_display(json.known_text()) {
-                Some(data) => payload::line(&data, PREVIEW_CHARS_MAX),
-                None if json.is_loaded() && json.known_text().len() < PREVIEW_CHARS_MAX => visible(json.known_text()),
-                None => visible(json.known_text()).chars().take(PREVIEW_CHARS_MAX - 1).chain(['…']).collect(),
+            Data::Json(json) => match payload::parse_for_reading(json.known_text()) {
+                Ok(data) => payload::line(&data, PREVIEW_CHARS_MAX),
+                Err(_) => visible(json.known_text()).chars().take(PREVIEW_CHARS_MAX - 1).chain(['…']).collect(),
             },
         }
     }

@@ -85,9 +85,9 @@ pub fn text(value: &Content) -> Text {
     let Content::Loaded(json) = value else {
         return Text { text: value.known_text().to_owned(), bytes: value.bytes().unwrap_or(0), complete: false };
     };
-    match payload::parse_for_display(json) {
-        Some(data) => Text { bytes: json.len() as u64, ..payload_text(&data, data.len()) },
-        None => {
+    match payload::parse_for_reading(json) {
+        Ok(data) => Text { bytes: json.len() as u64, ..payload_text(&data, data.len()) },
+        Err(_) => {
             let end = json.floor_char_boundary(TEXT_BYTES_MAX);
             Text { text: json[..end].to_owned(), bytes: json.len() as u64, complete: end == json.len() }
         }
