@@ -137,7 +137,11 @@ def test_commands_select_an_older_copy_of_a_reused_id(t):
         t.server.add("q", {"v": version, "text": "x" * 30_000}, jobId="u")
         return run(*in_queue(t, "remove", "u", "--yes")).stderr.split()[-1]
 
-    older, _ = remove("older"), remove("newer")
+    older, newer = remove("older"), remove("newer")
+    erase = in_queue(t, "jobs", "--removed", "--erase", "--id", "u", "--yes")
+    contains(run(*erase, code=3).stderr, f"`{newer}`, `{older}`", "Nothing was erased")
+    contains(run(*erase, "--change", "c0").stderr, "The change has no saved copies", "Erased 0")
+    contains(run(*in_queue(t, "replay", "--removed", older, "--yes"), code=3).stderr, "is the ID of a change")
     with Mcp("mcp", t.address) as mcp:
         hint = mcp.call("show_job", queue="q", id="u", change=older)[1].split("`onceoverd ")[1].split("`")[0]
     values = {"ADDRESS": t.address, "QUEUE": "q", "ID": "u"}
@@ -150,7 +154,7 @@ def test_commands_select_an_older_copy_of_a_reused_id(t):
     run(*in_queue(t, "replay", "--removed", "u", *local))
     assert [row["data"]["v"] for row in rows("jobs", "--port", t.host.port)] == ["older"]
 
-    erased = run(*in_queue(t, "jobs", "--removed", "--erase", "--id", "u", "--change", older, "--yes"))
+    erased = run(*erase, "--change", older)
     contains(erased.stderr, "1 job has not been brought back", "Erased 1 saved job")
     assert rows(*in_queue(t, "jobs", "--removed", "--id", "u"))[0]["data"]["v"] == "newer"
 
@@ -167,6 +171,19 @@ def test_the_advice_for_one_job_of_a_change_does_not_select_a_later_job(t, broke
     advice = refusal.split("`onceoverd replay` with `")[1].split("`")[0]
     run(*in_queue(t, "replay", *advice.replace("ID", "u").split(), "--yes"))
     assert t.server.data("q", "u") == {"v": "older"}
+    for command, code in ((["jobs", "--removed", "--id", "u"], 0), (["replay", "--removed", "u", "--yes"], 3)):
+        contains(run(*in_queue(t, *command), code=code).stderr, "The newest copy is selected", changes[0])
+
+
+@on("bullmq", "bunqueue", "onceover")
+def test_a_job_that_was_removed_again_is_not_taken_for_lost(t):
+    job = t.server.add("q")
+    changes = []
+    for _ in range(2):
+        changes.append(run(*in_queue(t, "remove", job, "--yes")).stderr.split()[-1])
+        job = rows(*in_queue(t, "replay", "--change", changes[-1], "--yes"))[0]["job"]
+    contains(run(*in_queue(t, "replay", "--change", changes[0], "--again", "--yes"), code=3).stderr, f"`{changes[1]}` has since removed")
+    assert [row["id"] for row in rows(*in_queue(t, "jobs"))] == [job]
 
 
 @on("bullmq")

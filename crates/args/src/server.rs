@@ -3,6 +3,7 @@
 use crate::client::{KeysOptions, Operation, Request};
 use crate::jobs::JobsOptions;
 use crate::queue::QueuesOptions;
+use crate::saved::SavedOptions;
 use crate::tls::TlsArgs;
 use crate::{Env, Result, environment};
 use clap::Args;
@@ -47,6 +48,7 @@ fn address_hint(operation: &Operation) -> &'static str {
         | Operation::Queues(QueuesOptions { queue: None, .. })
         | Operation::Jobs(JobsOptions { queue: None, .. }) => "If you meant a queue, pass its name with --queue.",
         Operation::Jobs(_) => "If you meant a job, pass its ID with --id.",
+        Operation::BringBack(SavedOptions { id: None, .. }) => "If you meant a job, pass its ID with --removed.",
         _ => "The first argument is the server's address. Omit it to use the local broker.",
     }
 }

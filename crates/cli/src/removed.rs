@@ -2,12 +2,13 @@
 
 use crate::recorder::Recorder;
 use onceover_actions::saved::{self, Copies, storage};
-use onceover_activity::saved::{Archive, SavedJob, Selection};
+use onceover_activity::saved::{Archive, Selection};
 use onceover_args::saved::{RemovedJob, SavedOptions};
 use onceover_backend::{
     Backend, Error, ErrorKind, Job, JobDetail, JobsQuery, NameMatch, Omission, Page, Pages, System, async_trait,
 };
 use onceover_connect::{AllQueues, ServerUrl};
+use onceover_views::text::plan::joined;
 use onceover_views::text::{shell, visible};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
@@ -65,15 +66,11 @@ fn newest_in_one_queue(copies: &Copies, typed: &str) -> Result<Option<i64>, Erro
     Ok(exact.or(newest.first_key_value()).map(|(_, number)| *number))
 }
 
-/// Returns the newest copy of a job.
-pub async fn find_copy(
-    server: &AllQueues,
-    archive: &Arc<Archive>,
-    job: &RemovedJob,
-) -> Result<Option<SavedJob>, Error> {
+/// Selects the newest copy of a job.
+pub async fn open_job(server: &AllQueues, archive: &Arc<Archive>, job: &RemovedJob) -> Result<Copies, Error> {
     let RemovedJob { queue, id, change } = job.clone();
     let options = SavedOptions { queue: Some(queue), id: Some(id), change, ..SavedOptions::default() };
-    open(server, archive, &options, None).await?.newest()
+    open(server, archive, &options, None).await
 }
 
 /// Returns a removed job's records from the add log, unless only a copy has its payload. The text has the notes about that copy.
@@ -86,10 +83,12 @@ pub async fn find(
     let has_log = server.system() == System::Onceover && change.is_none();
     let mut logged = if has_log { server.removed_job(queue, id).await? } else { Vec::new() };
     if !logged.iter().any(|detail| detail.job.data.is_loaded())
-        && let Some(copy) = find_copy(server, archive, job).await?
+        && let copies = open_job(server, archive, job).await?
+        && let Some(copy) = copies.newest()?
         && logged.iter().all(|detail| detail.job.added_at <= copy.copy.job.removed_at)
     {
-        return Ok((vec![saved::detail(&copy)], saved::text::notes(&copy)));
+        let notes = saved::text::notes(&copy).into_iter().chain(saved::text::older_copies(&copies)?);
+        return Ok((vec![saved::detail(&copy)], joined(notes)));
     }
     // The log's records can be shown even if the copies cannot be read.
     let note = link_copies(archive, queue, &mut logged).unwrap_or_else(|error| Some(error.message));

@@ -176,7 +176,8 @@ pub fn erase(
     recorder: Option<&Recorder>,
 ) -> Result<u8, Error> {
     let selection = Selection { id: args.id, change: args.change, ..saved::select(archive, args.queue.as_deref())? };
-    let Erasure { selection, jobs, note: remaining, is_unverified, warning } = Erasure::plan(archive, selection)?;
+    let Erasure { selection, jobs, note: remaining, is_ambiguous, is_unverified, warning } =
+        Erasure::plan(archive, selection)?;
     let queue = args.queue.map(|queue| format!("{} on ", visible(&queue))).unwrap_or_default();
     note(format!("{} from {queue}{} will be erased from this computer.", plural(jobs, "saved job"), server.title()));
     remaining.iter().for_each(note);
@@ -186,6 +187,10 @@ pub fn erase(
     }
     if args.yes && is_unverified && !args.same_server {
         note("Nothing was erased. If this is the right server, pass --same-server, or confirm without --yes.");
+        return Ok(CHANGED);
+    }
+    if args.yes && is_ambiguous {
+        note("Nothing was erased. Select one copy with --change ID, or confirm all of them without --yes.");
         return Ok(CHANGED);
     }
     if jobs > 0 && !args.yes && !is_confirmed("Erase the copies?") {
@@ -223,7 +228,9 @@ pub async fn replay_locally(
             archive.assume_same_server(change);
         }
         archive.set_server(saved::server_key(&args.source, source.server_ids()));
-        removed::find_copy(&source, &archive, &selected).await?.map(|saved| saved.copy)
+        let copies = removed::open_job(&source, &archive, &selected).await?;
+        text::older_copies(&copies)?.inspect(|older| terminal::warn(older));
+        copies.newest()?.map(|saved| saved.copy)
     } else {
         let (named, _) = source.for_change(&args.queue).await?;
         match onceover_actions::jobs::find(&named.backend, &named.queue, &args.id).await {

@@ -63,6 +63,8 @@ pub struct BringBack {
     prediction: Option<String>,
     /// Why no copy is selected.
     missing: Option<String>,
+    /// See [`text::older_copies`].
+    older_copies: Option<String>,
     /// The copies that share their key with a later job of their change, and for each whether that is its deferred add.
     superseded: HashMap<i64, bool>,
     skipped: Remarks,
@@ -147,7 +149,8 @@ impl BringBack {
             }
             let superseded = copies.archive.superseded(&change).map_err(storage)?;
             let missing = explain_missing(&copies.archive, &copies.selection)?;
-            let mut plan = BringBack { missing, superseded, repeats, is_single, ..BringBack::default() };
+            let older_copies = text::older_copies(copies)?;
+            let mut plan = BringBack { missing, older_copies, superseded, repeats, is_single, ..BringBack::default() };
             let mut queues: HashMap<QueueName, QueueFacts> = HashMap::new();
             for numbers in copies.archive.replay_order(&copies.selection).map_err(storage)?.chunks(BATCH_SIZE) {
                 in_batch(plan.plan_batch(copies, numbers, &mut queues)).await?;
@@ -229,7 +232,7 @@ impl BringBack {
         let exact_replay = logged_replay.filter(|replay| replay.has_same_work).map(|replay| replay.seq);
         let repetition = Repetition::find(saved, &request, presence, exact_replay);
         if let Some(repetition) = &repetition
-            && !(self.repeats && (self.is_single || !repetition.is_on_server()))
+            && !(self.repeats && (self.is_single || !repetition.is_accounted_for()))
         {
             self.already_back += u64::from(repetition.is_certain());
             self.skipped.add(repetition.name(), saved, repetition.with_advice(saved, self.is_single));
@@ -376,7 +379,8 @@ impl BringBack {
     }
 
     pub fn warnings(&self) -> Vec<String> {
-        [self.skipped.sentences("Skipped "), self.warnings.sentences("")].concat()
+        [self.skipped.sentences("Skipped "), self.warnings.sentences(""), Vec::from_iter(self.older_copies.clone())]
+            .concat()
     }
 
     /// Identifies the adds and what they delete.

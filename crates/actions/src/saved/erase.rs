@@ -1,6 +1,6 @@
 //! Decides which copies an erasure may delete.
 
-use super::storage;
+use super::{explain_missing, storage, text};
 use onceover_activity::saved::{Archive, Selection};
 use onceover_backend::Result;
 use onceover_views::text::plan::joined;
@@ -9,8 +9,10 @@ use onceover_views::text::words::plural;
 pub struct Erasure {
     pub selection: Selection,
     pub jobs: u64,
-    /// Says how many of the jobs have not been brought back.
+    /// Says how many of the jobs have not been brought back, or why there are none.
     pub note: Option<String>,
+    /// Whether a job's ID has selected the copies of several changes.
+    pub is_ambiguous: bool,
     /// Whether only the address links some of the copies to this server, and the user has not named their change.
     pub is_unverified: bool,
     /// Describes the copies that may come from another server.
@@ -48,8 +50,14 @@ impl Erasure {
         }
         let is_unverified = unverified > 0 && selection.change.is_none();
         let jobs = count(&selection)?;
-        let note = describe_remaining(jobs, archive.count_brought_back(&selection).map_err(storage)?);
-        Ok(Erasure { selection, jobs, note, is_unverified, warning: joined(warnings) })
+        let mut note = describe_remaining(jobs, archive.count_brought_back(&selection).map_err(storage)?);
+        if selection.change.is_some() || selection.id.is_some() {
+            note = note.or(explain_missing(archive, &selection)?);
+        }
+        let reused = text::reused_id(archive, &selection)?;
+        let is_ambiguous = reused.is_some();
+        warnings.extend(reused);
+        Ok(Erasure { selection, jobs, note, is_ambiguous, is_unverified, warning: joined(warnings) })
     }
 }
 

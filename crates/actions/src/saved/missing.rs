@@ -3,6 +3,7 @@
 use super::{select, storage, with_name};
 use onceover_activity::saved::{Archive, Selection};
 use onceover_backend::Result;
+use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::words::code;
 
 const NO_JOB: &str = "No saved jobs were found. Check the address, the queue and the ID. A job has no copy if it could not be saved, or \
@@ -17,6 +18,11 @@ const OTHER_SERVER: &str = "The change's copies belong to another address or dat
 pub fn explain_missing(archive: &Archive, selection: &Selection) -> Result<Option<String>> {
     if archive.count(selection).map_err(storage)? > 0 {
         return Ok(None);
+    }
+    if let Some(id) = &selection.id
+        && archive.has_change(id).map_err(storage)?
+    {
+        return Ok(Some(format!("{} is the ID of a change, not of a job. Select its jobs with `--change`.", code(id))));
     }
     // Job IDs repeat across queues, so only a change is looked for elsewhere.
     let Some(change) = &selection.change else { return Ok(Some(NO_JOB.to_owned())) };
@@ -41,19 +47,29 @@ pub fn explain_missing(archive: &Archive, selection: &Selection) -> Result<Optio
     Ok(Some(text.to_owned()))
 }
 
-/// Names another address that has copies, if this server has none and could have moved from there.
+/// Names other addresses that have copies, if this server has none and could have moved from there.
 pub fn suggest_other_address(archive: &Archive, queue: Option<&str>) -> Result<Option<String>> {
     if archive.count(&select(archive, queue)?).map_err(storage)? > 0 {
         return Ok(None);
     }
+    let mut addresses = Vec::new();
     for moved in with_name(archive.moved_queues(None).map_err(storage)?, queue) {
         let address = code(moved.address.trim_end_matches('#'));
-        if archive.count(&Selection { queues: vec![moved], ..Selection::default() }).map_err(storage)? > 0 {
-            return Ok(Some(format!(
-                "This computer has copies from another address, {address}. If that server has moved to this one, find the change \
-                 with `onceoverd activity`, and add `--change ID --same-server`."
-            )));
+        if addresses.len() < SAMPLE_ROWS
+            && !addresses.contains(&address)
+            && archive.count(&Selection { queues: vec![moved], ..Selection::default() }).map_err(storage)? > 0
+        {
+            addresses.push(address);
         }
     }
-    Ok(None)
+    let (source, server) = match addresses.len() {
+        0 => return Ok(None),
+        1 => ("another address", "that server"),
+        _ => ("other addresses", "one of those servers"),
+    };
+    Ok(Some(format!(
+        "This computer has copies from {source}, {}. If {server} has moved to this one, find the change with `onceoverd activity`, \
+         and add `--change ID --same-server`.",
+        addresses.join(", ")
+    )))
 }

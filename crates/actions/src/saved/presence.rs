@@ -1,8 +1,8 @@
 //! Finds out which saved jobs their server has now. A failover, a crash or a restored backup can undo a removal or an add that the server
 //! had confirmed.
 
-use super::Copies;
-use onceover_activity::saved::SavedJob;
+use super::{Copies, storage};
+use onceover_activity::saved::{SavedJob, Selection};
 use onceover_backend::saved::{CopyMatch, CopyRead};
 use onceover_backend::{Backend, ErrorKind, Guarded, Job, QueueName, Result, System};
 use std::collections::{BTreeMap, HashMap};
@@ -14,6 +14,8 @@ pub(super) enum Presence {
     Ambiguous,
     /// The job that brought it back exists, with the same payload.
     BroughtBack,
+    /// This change has removed the job that brought it back, and has saved it.
+    RemovedAgain(String),
     /// The lookup failed for this reason.
     Unknown(String),
 }
@@ -62,7 +64,30 @@ pub(super) async fn read(copies: &Copies, numbers: &[i64]) -> Result<Found> {
             }
         }
     }
+    for (number, (_, replayed_as)) in &found.replays {
+        if let Some(id) = replayed_as
+            && !found.presence.contains_key(number)
+            && let Some(change) = later_removal(copies, *number, id)?
+        {
+            found.presence.insert(*number, Presence::RemovedAgain(change));
+        }
+    }
     Ok(found)
+}
+
+/// Returns the change that has removed job `id`, as which a copy came back. A custom ID could also belong to an unrelated job.
+fn later_removal(copies: &Copies, number: i64, id: &str) -> Result<Option<String>> {
+    let Some(saved) = copies.get(number)?.filter(|saved| saved.copy.job.id != id) else { return Ok(None) };
+    let job = &saved.copy.job;
+    let mut selection =
+        Selection { id: Some(id.to_owned()), queues: copies.selection.queues.clone(), ..Selection::default() };
+    selection.queues.retain(|queue| queue.name == job.queue);
+    for later in copies.archive.page(&selection, i64::MAX).map_err(storage)? {
+        if later.number > number && later.is_confirmed && later.copy.job.may_have_work_of(job) {
+            return Ok(Some(later.change));
+        }
+    }
+    Ok(None)
 }
 
 fn lookups(copies: &Copies, numbers: &[i64], found: &mut Found) -> Result<BTreeMap<QueueName, Lookups>> {

@@ -4,6 +4,7 @@ use super::presence::Presence;
 use super::text;
 use onceover_activity::saved::SavedJob;
 use onceover_backend::AddRequest;
+use onceover_views::text::words::code;
 
 const ORIGINAL: &str =
     "The server has a job with this ID and creation time. A failover or a restart may have undone the removal.";
@@ -18,6 +19,8 @@ enum Kind {
     Ambiguous,
     /// See [`Presence::BroughtBack`]. Also if a broker's add log shows that the new job has completed.
     BroughtBack,
+    /// See [`Presence::RemovedAgain`].
+    RemovedAgain,
     /// The job was brought back, but was not found. Usually it has run.
     Missing,
     /// The job was brought back, and its fate is unknown.
@@ -46,6 +49,9 @@ impl Repetition {
             (Some(Presence::Ambiguous), None) if request.job.id.is_none() => (Kind::Ambiguous, AMBIGUOUS.to_owned()),
             (_, None) => return None,
             (Some(Presence::BroughtBack), Some(reason)) => (Kind::BroughtBack, reason),
+            (Some(Presence::RemovedAgain(change)), Some(reason)) => {
+                (Kind::RemovedAgain, format!("{reason} Change {} has since removed that job.", code(change)))
+            }
             (None, Some(reason)) if saved.replayed_as.is_some() && !saved.was_deferred() => {
                 (if logged_replay.is_some() { Kind::BroughtBack } else { Kind::Missing }, reason)
             }
@@ -59,8 +65,9 @@ impl Repetition {
         self.kind.into()
     }
 
-    pub fn is_on_server(&self) -> bool {
-        matches!(self.kind, Kind::Original | Kind::BroughtBack)
+    /// Returns whether the job has not been lost, because the server has it or a later change has saved it.
+    pub fn is_accounted_for(&self) -> bool {
+        matches!(self.kind, Kind::Original | Kind::BroughtBack | Kind::RemovedAgain)
     }
 
     /// Returns whether the job is known to have come back.
@@ -79,6 +86,7 @@ impl Repetition {
                 "No job has that ID and payload now, so it may have run. If the server has lost it in a failover or restart \
                  instead, use `onceoverd replay` with `--again`, which also repeats any such job that has run."
             }
+            Kind::RemovedAgain => "To undo that, bring back the copy of that change instead.",
             _ if is_single => "To add it a second time, use `onceoverd replay` with `--again`.",
             Kind::Original | Kind::Replayed => &format!("To add it anyway, {only_that_job}."),
             Kind::BroughtBack => return self.reason.clone(),

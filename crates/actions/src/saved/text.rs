@@ -1,9 +1,10 @@
 //! What previews, results and lists say about saved copies.
 
+use super::{Copies, storage};
 use onceover_activity::Entry;
-use onceover_activity::saved::{Archive, Receipt, SavedJob};
+use onceover_activity::saved::{Archive, Receipt, SavedJob, Selection};
 use onceover_backend::saved::Tie;
-use onceover_backend::{Deletions, Guarded};
+use onceover_backend::{Deletions, Guarded, Result};
 use onceover_views::api::view::CopiesNote;
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::key::millis;
@@ -91,6 +92,23 @@ fn listed_ids(ids: &[String], total: u64) -> String {
 /// Returns the flags that select one job of a copy's change. The job's ID alone would select a later job that has reused it.
 pub(super) fn selection(saved: &SavedJob) -> String {
     format!("--change {} --removed ID", saved.change)
+}
+
+/// Names the changes if a selection has only a job's ID, and several have removed a job with that ID.
+pub(super) fn reused_id(archive: &Archive, selection: &Selection) -> Result<Option<String>> {
+    if selection.id.is_none() || selection.change.is_some() {
+        return Ok(None);
+    }
+    let changes = archive.changes(&Selection { number: None, ..selection.clone() }).map_err(storage)?;
+    let listed = listed_ids(&changes, changes.len() as u64);
+    Ok((changes.len() > 1)
+        .then(|| format!("Several changes removed a job with this ID. From the newest, they are {listed}.")))
+}
+
+/// Says that a job's ID has selected the newest of several copies.
+pub fn older_copies(copies: &Copies) -> Result<Option<String>> {
+    let reused = reused_id(&copies.archive, &copies.selection)?;
+    Ok(reused.map(|text| text + " The newest copy is selected. To select another, also pass its change."))
 }
 
 pub fn tie_refusal(tie: Tie) -> String {

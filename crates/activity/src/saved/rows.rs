@@ -285,6 +285,20 @@ impl Archive {
         self.store.read(|connection| Ok(connection.query_row(&query, [], |row| row.get::<_, i64>(0))?.unsigned_abs()))
     }
 
+    /// Returns the changes that have saved the selected copies, newest first.
+    pub fn changes(&self, selection: &Selection) -> Result<Vec<String>, String> {
+        if selection.queues.is_empty() {
+            return Ok(Vec::new());
+        }
+        let query = format!(
+            "SELECT change FROM jobs WHERE {STATUS} != 'present' AND {} GROUP BY change ORDER BY max(number) DESC",
+            selection.condition()
+        );
+        self.store.read(|connection| {
+            Ok(connection.prepare(&query)?.query_map([], |row| row.get(0))?.collect::<Result<_, _>>()?)
+        })
+    }
+
     /// Counts the copies that are known to have been added again.
     pub fn count_brought_back(&self, selection: &Selection) -> Result<u64, String> {
         if selection.queues.is_empty() {
