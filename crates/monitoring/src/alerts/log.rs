@@ -34,14 +34,19 @@ pub(super) struct AlertLog {
 }
 
 impl AlertLog {
-    /// Keeps each alert about missing workers active until a job has run. Removing the oldest jobs starts the restart time again,
+    /// Keeps each alert about missing workers active if no job can have run. Removing the oldest jobs starts the restart time again,
     /// although no worker has returned.
     pub fn continue_missing_workers(&self, check: &mut Check) {
         for queue in &mut check.queues {
-            if let Some(finding) = queue.missing_workers.take()
-                && let Some(open) = self.active.get(&(finding.kind, queue.queue.clone()))
-                && queue.moved_at <= open.problem.began_at()
-            {
+            let Some(finding) = queue.missing_workers.take() else { continue };
+            let Some(open) = self.active.get(&(finding.kind, queue.queue.clone())) else { continue };
+            let began_at = open.problem.began_at();
+            if queue.moved_at > began_at {
+                continue;
+            }
+            if queue.unrecorded_until > began_at {
+                queue.unjudged_kinds.push(finding.kind);
+            } else {
                 queue.findings.push(finding);
             }
         }

@@ -38,6 +38,8 @@ pub struct QueueMetrics {
     pub missing_workers: Option<Finding>,
     /// When a job was last seen to start or finish.
     pub moved_at: Option<i64>,
+    /// Until this time, jobs may have run without leaving a record.
+    pub unrecorded_until: Option<i64>,
     /// Why an error may have been missed.
     pub doubt: Option<String>,
     /// The kinds of alerts whose absence does not show that their problem is gone.
@@ -57,6 +59,7 @@ impl QueueMetrics {
             completed: reported(JobState::Completed),
             failed: reported(JobState::Failed),
             moved_at: queue.timing.moved_at,
+            unrecorded_until: queue.timing.unrecorded_until,
             ..QueueMetrics::default()
         }
     }

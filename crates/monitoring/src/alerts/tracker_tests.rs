@@ -178,6 +178,10 @@ fn a_new_restart_time_ends_an_alert_only_if_a_job_has_run() {
     assert_eq!((tracker.summary().count, log(&mut tracker, 5).len()), (1, 0));
     run(&mut tracker, 5..6, |_| restarting(5, Some(5 * MINUTE)));
     assert_eq!((tracker.summary().count, log(&mut tracker, 6)[0].2), (0, AlertEnd::Resolved));
+
+    run(&mut tracker, 8..9, |_| with(since(6)));
+    run(&mut tracker, 9..10, |_| QueueMetrics { unrecorded_until: Some(9 * MINUTE), ..restarting(8, None) });
+    assert_eq!((tracker.summary().count, log(&mut tracker, 10)[0].2), (0, AlertEnd::LastSeen));
 }
 
 #[test]
