@@ -45,8 +45,10 @@ def test_the_drawer_shows_every_digit(t, number):
 def test_a_long_decimal_is_not_rounded_silently(t):
     payload = f'{{"rate": 0.{DIGITS}}}'
     job = t.server.add("q", {"rate": 1})
-    contains(run("add", t.address, "q", "--data", payload, "--yes").stderr, "will be rounded")
-    assert "rounded" not in run("add", t.address, "q", "--data", '{"rate": 0.10000000000000001}', "--yes").stderr
+    contains(run("add", t.address, "q", "--data", payload, "--yes").stderr, "rounds the number")
+    with Mcp("mcp", t.address, "--allow-changes") as mcp:
+        contains(mcp.call("replay_add", queue="q", id=job, data=payload, state="waiting")[1], "Created job", "rounds the number")
+    assert "rounds" not in run("add", t.address, "q", "--data", '{"rate": 0.10000000000000001}', "--yes").stderr
     t.connect(allow_changes=True)
     for ui in [t, local(t)] if isinstance(t.server, Onceover) else [t]:
         target = t.id(job) if ui is t else job

@@ -142,6 +142,8 @@ fn plain_owner(prediction: &Prediction) -> Option<String> {
 /// What an add does to other work, as sentences.
 pub struct Warnings {
     pub losses: Vec<String>,
+    /// Set if the server would round a decimal in the payload.
+    pub rounding: Option<String>,
     /// Set if a replay's payload would replace a newer one, or run after it.
     pub older: Option<String>,
     /// Set if a replay's work has completed or is pending. The user may well intend that.
@@ -163,14 +165,6 @@ impl Warnings {
             *last += &format!(" {}", copies.text);
         }
         losses.extend(expiry_warning(backend, plan).await?.map(str::to_owned));
-        if !backend.system().is_on_redis()
-            && let Some(number) = find_long_decimal(&plan.request.job.data)
-        {
-            losses.push(format!(
-                "The number {} will be rounded. To keep every digit, send it as a string.",
-                code(number)
-            ));
-        }
         if plan.prediction.has_unchecked_dependents {
             losses.push(Consequence::UncheckedDependents.to_string());
         }
@@ -179,7 +173,8 @@ impl Warnings {
             if plan.has_new_payload { StatusReport::default() } else { original_status(backend, plan).await? };
         let older = older_warning(plan, &status, is_replay);
         let redundant = redundant_replay_note(&status).filter(|_| decision.outcome() == Outcome::Created);
-        let mut warnings = Warnings { losses, older, redundant, twin: None, note: None };
+        let mut warnings =
+            Warnings { losses, rounding: rounding_warning(backend, plan), older, redundant, twin: None, note: None };
         let is_beside_owner = matches!(decision, DecisionCode::Replaced | DecisionCode::Moved);
         if let Some(key) = &add.key
             && decision.outcome() == Outcome::Created
@@ -196,8 +191,16 @@ impl Warnings {
     }
 
     pub fn all(&self) -> Vec<String> {
-        self.older.iter().chain(&self.losses).chain(&self.twin).cloned().collect()
+        self.older.iter().chain(&self.losses).chain(&self.rounding).chain(&self.twin).cloned().collect()
     }
+}
+
+fn rounding_warning(backend: &Guarded, plan: &AddJob) -> Option<String> {
+    if backend.system().is_on_redis() {
+        return None;
+    }
+    let number = code(find_long_decimal(&plan.request.job.data)?);
+    Some(format!("The server rounds the number {number}. To keep every digit, send it as a string."))
 }
 
 const MAY_OVERWRITE_NEWER: &str =

@@ -173,7 +173,7 @@ async fn replay_offer(named: &NamedQueue, queue: &QueueName, freed: &[&str], own
 
 async fn replay(server: &McpServer, named: NamedQueue, args: &ReplayArgs) -> Response {
     let data = args.data.as_deref();
-    let (adds::Replay { plan, summary, warnings }, subject, version) = match (&args.id, args.add) {
+    let (adds::Replay { plan, summary, mut warnings }, subject, version) = match (&args.id, args.add) {
         (Some(id), None) => {
             if crate::removed::has_copy(&server.archive, &args.queue, id)
                 && let Err(ActionError::Refused(missing)) = jobs::find(&named.backend, &named.queue, id).await
@@ -197,12 +197,15 @@ async fn replay(server: &McpServer, named: NamedQueue, args: &ReplayArgs) -> Res
     let summary = format!("{subject}\nPayload: {}\n{summary}", payload_excerpt(&plan));
     // The warning for a deferred add does not say which one it is.
     let target = (version, &args.data, plan.prediction.loss_versions());
+    // Rounding affects no other work, so it needs no plan.
+    let rounding = warnings.rounding.take();
+    let summary = with_warnings(&summary, rounding.as_slice());
     if let Some(response) = args.guard.intercept(&summary, &target, &warnings.all()) {
         return response;
     }
     // The message itself names what the add has deleted.
     let report = adds::send(&named.backend, plan).await.map_err(error_message)?;
-    let message = with_warnings(&report.message, warnings.twin.as_slice());
+    let message = with_warnings(&report.message, &[rounding.as_slice(), warnings.twin.as_slice()].concat());
     if report.result.is_partial { Err(message) } else { Ok(message) }
 }
 
