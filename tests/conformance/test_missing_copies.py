@@ -138,6 +138,7 @@ def test_commands_select_an_older_copy_of_a_reused_id(t):
         return run(*in_queue(t, "remove", "u", "--yes")).stderr.split()[-1]
 
     older, newer = remove("older"), remove("newer")
+    contains(run(*in_queue(t, "jobs", "--removed", "--id", "u")).stderr, "The newest copy is selected", older)
     erase = in_queue(t, "jobs", "--removed", "--erase", "--id", "u", "--yes")
     contains(run(*erase, code=3).stderr, f"`{newer}`, `{older}`", "Nothing was erased")
     contains(run(*erase, "--change", "c0").stderr, "The change has no saved copies", "Erased 0")
@@ -171,19 +172,26 @@ def test_the_advice_for_one_job_of_a_change_does_not_select_a_later_job(t, broke
     advice = refusal.split("`onceoverd replay` with `")[1].split("`")[0]
     run(*in_queue(t, "replay", *advice.replace("ID", "u").split(), "--yes"))
     assert t.server.data("q", "u") == {"v": "older"}
-    for command, code in ((["jobs", "--removed", "--id", "u"], 0), (["replay", "--removed", "u", "--yes"], 3)):
-        contains(run(*in_queue(t, *command), code=code).stderr, "The newest copy is selected", changes[0])
+    contains(run(*in_queue(t, "replay", "--removed", "u", "--yes"), code=3).stderr, "The newest copy is selected", changes[0])
 
 
 @on("bullmq", "bunqueue", "onceover")
-def test_a_job_that_was_removed_again_is_not_taken_for_lost(t):
-    job = t.server.add("q")
-    changes = []
+@pytest.mark.parametrize("options", [{}, {"jobId": "u"}], ids=["generated", "custom"])
+def test_a_job_that_was_removed_again_comes_back_only_from_its_latest_copy(t, options):
+    def refusals():
+        selections = [["--change", changes[0]], ["--change", changes[0], "--removed", first]]
+        return [run(*in_queue(t, "replay", *selection, "--again", "--yes"), code=3).stderr for selection in selections]
+
+    first = t.server.add("q", **options)
+    changes = [run(*in_queue(t, "remove", first, "--yes")).stderr.split()[-1]]
     for _ in range(2):
-        changes.append(run(*in_queue(t, "remove", job, "--yes")).stderr.split()[-1])
-        job = rows(*in_queue(t, "replay", "--change", changes[-1], "--yes"))[0]["job"]
-    contains(run(*in_queue(t, "replay", "--change", changes[0], "--again", "--yes"), code=3).stderr, f"`{changes[1]}` has since removed")
-    assert [row["id"] for row in rows(*in_queue(t, "jobs"))] == [job]
+        [back] = rows(*in_queue(t, "replay", "--change", changes[-1], "--yes"))
+        changes.append(run(*in_queue(t, "remove", back["job"], "--yes")).stderr.split()[-1])
+    for text in refusals():
+        contains(text, f"A later change, `{changes[2]}`, removed job `{back['job']}`")
+    [back] = rows(*in_queue(t, "replay", "--change", changes[2], "--yes"))
+    contains(refusals()[0], f"back as job `{back['job']}`")
+    assert [row["id"] for row in rows(*in_queue(t, "jobs"))] == [back["job"]]
 
 
 @on("bullmq")

@@ -87,13 +87,21 @@ pub async fn find(
         && let Some(copy) = copies.newest()?
         && logged.iter().all(|detail| detail.job.added_at <= copy.copy.job.removed_at)
     {
-        let notes = saved::text::notes(&copy).into_iter().chain(saved::text::older_copies(&copies)?);
+        let notes = saved::text::notes(&copy).into_iter().chain(saved::text::older_copies(archive, &copies.selection)?);
         return Ok((vec![saved::detail(&copy)], joined(notes)));
     }
     // The log's records can be shown even if the copies cannot be read.
     let note = link_copies(archive, queue, &mut logged).unwrap_or_else(|error| Some(error.message));
     let replay = if let [detail] = &logged[..] { detail.job.links.replayed_by } else { None };
-    Ok((logged, note.or(replay.map(saved::text::replayed_by))))
+    let older = older_copies(archive, job).ok().flatten().filter(|_| !logged.is_empty());
+    Ok((logged, joined(note.or(replay.map(saved::text::replayed_by)).into_iter().chain(older))))
+}
+
+fn older_copies(archive: &Archive, job: &RemovedJob) -> Result<Option<String>, Error> {
+    saved::text::older_copies(
+        archive,
+        &Selection { id: Some(job.id.clone()), ..saved::select(archive, Some(&job.queue))? },
+    )
 }
 
 /// Adds the facts of its copy to each record. Returns a note if there is only one job, and it was brought back.

@@ -229,7 +229,7 @@ pub async fn replay_locally(
         }
         archive.set_server(saved::server_key(&args.source, source.server_ids()));
         let copies = removed::open_job(&source, &archive, &selected).await?;
-        text::older_copies(&copies)?.inspect(|older| terminal::warn(older));
+        text::older_copies(&archive, &copies.selection)?.inspect(|older| terminal::warn(older));
         copies.newest()?.map(|saved| saved.copy)
     } else {
         let (named, _) = source.for_change(&args.queue).await?;

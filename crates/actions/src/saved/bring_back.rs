@@ -149,7 +149,7 @@ impl BringBack {
             }
             let superseded = copies.archive.superseded(&change).map_err(storage)?;
             let missing = explain_missing(&copies.archive, &copies.selection)?;
-            let older_copies = text::older_copies(copies)?;
+            let older_copies = text::older_copies(&copies.archive, &copies.selection)?;
             let mut plan = BringBack { missing, older_copies, superseded, repeats, is_single, ..BringBack::default() };
             let mut queues: HashMap<QueueName, QueueFacts> = HashMap::new();
             for numbers in copies.archive.replay_order(&copies.selection).map_err(storage)?.chunks(BATCH_SIZE) {
@@ -232,7 +232,7 @@ impl BringBack {
         let exact_replay = logged_replay.filter(|replay| replay.has_same_work).map(|replay| replay.seq);
         let repetition = Repetition::find(saved, &request, presence, exact_replay);
         if let Some(repetition) = &repetition
-            && !(self.repeats && (self.is_single || !repetition.is_accounted_for()))
+            && !(self.repeats && repetition.can_be_repeated(self.is_single))
         {
             self.already_back += u64::from(repetition.is_certain());
             self.skipped.add(repetition.name(), saved, repetition.with_advice(saved, self.is_single));

@@ -14,8 +14,8 @@ pub(super) enum Presence {
     Ambiguous,
     /// The job that brought it back exists, with the same payload.
     BroughtBack,
-    /// This change has removed the job that brought it back, and has saved it.
-    RemovedAgain(String),
+    /// The job came back and was removed again. The fields describe its latest copy.
+    RemovedAgain { id: String, change: String, back_as: Option<String> },
     /// The lookup failed for this reason.
     Unknown(String),
 }
@@ -65,29 +65,32 @@ pub(super) async fn read(copies: &Copies, numbers: &[i64]) -> Result<Found> {
         }
     }
     for (number, (_, replayed_as)) in &found.replays {
-        if let Some(id) = replayed_as
+        if replayed_as.is_some()
             && !found.presence.contains_key(number)
-            && let Some(change) = later_removal(copies, *number, id)?
+            && let Some(saved) = copies.get(*number)?
+            && let Some(mut latest) = next_copy(copies, &saved)?
         {
-            found.presence.insert(*number, Presence::RemovedAgain(change));
+            while let Some(later) = next_copy(copies, &latest)? {
+                latest = later;
+            }
+            let presence =
+                Presence::RemovedAgain { id: latest.copy.job.id, change: latest.change, back_as: latest.replayed_as };
+            found.presence.insert(*number, presence);
         }
     }
     Ok(found)
 }
 
-/// Returns the change that has removed job `id`, as which a copy came back. A custom ID could also belong to an unrelated job.
-fn later_removal(copies: &Copies, number: i64, id: &str) -> Result<Option<String>> {
-    let Some(saved) = copies.get(number)?.filter(|saved| saved.copy.job.id != id) else { return Ok(None) };
+/// Returns the newest later copy that has the ID under which a job came back, and the same work.
+fn next_copy(copies: &Copies, saved: &SavedJob) -> Result<Option<SavedJob>> {
+    let Some(id) = saved.replayed_as.clone() else { return Ok(None) };
     let job = &saved.copy.job;
-    let mut selection =
-        Selection { id: Some(id.to_owned()), queues: copies.selection.queues.clone(), ..Selection::default() };
+    let mut selection = Selection { id: Some(id), queues: copies.selection.queues.clone(), ..Selection::default() };
     selection.queues.retain(|queue| queue.name == job.queue);
-    for later in copies.archive.page(&selection, i64::MAX).map_err(storage)? {
-        if later.number > number && later.is_confirmed && later.copy.job.may_have_work_of(job) {
-            return Ok(Some(later.change));
-        }
-    }
-    Ok(None)
+    let page = copies.archive.page(&selection, i64::MAX).map_err(storage)?;
+    Ok(page
+        .into_iter()
+        .find(|later| later.number > saved.number && later.is_confirmed && later.copy.job.may_have_work_of(job)))
 }
 
 fn lookups(copies: &Copies, numbers: &[i64], found: &mut Found) -> Result<BTreeMap<QueueName, Lookups>> {

@@ -49,8 +49,11 @@ impl Repetition {
             (Some(Presence::Ambiguous), None) if request.job.id.is_none() => (Kind::Ambiguous, AMBIGUOUS.to_owned()),
             (_, None) => return None,
             (Some(Presence::BroughtBack), Some(reason)) => (Kind::BroughtBack, reason),
-            (Some(Presence::RemovedAgain(change)), Some(reason)) => {
-                (Kind::RemovedAgain, format!("{reason} Change {} has since removed that job.", code(change)))
+            (Some(Presence::RemovedAgain { id, change, back_as }), Some(mut reason)) => {
+                reason +=
+                    &format!(" A later change, {}, removed job {} with the same payload.", code(change), code(id));
+                reason.extend(back_as.iter().map(|job| format!(" That copy came back as job {}.", code(job))));
+                (Kind::RemovedAgain, reason)
             }
             (None, Some(reason)) if saved.replayed_as.is_some() && !saved.was_deferred() => {
                 (if logged_replay.is_some() { Kind::BroughtBack } else { Kind::Missing }, reason)
@@ -65,9 +68,14 @@ impl Repetition {
         self.kind.into()
     }
 
-    /// Returns whether the job has not been lost, because the server has it or a later change has saved it.
-    pub fn is_accounted_for(&self) -> bool {
-        matches!(self.kind, Kind::Original | Kind::BroughtBack | Kind::RemovedAgain)
+    /// Returns whether the job is added if the user asks to repeat it. `is_single` is false for a whole change.
+    pub fn can_be_repeated(&self, is_single: bool) -> bool {
+        match self.kind {
+            // The later copy would not show that its work has come back.
+            Kind::RemovedAgain => false,
+            Kind::Original | Kind::BroughtBack => is_single,
+            Kind::Ambiguous | Kind::Missing | Kind::Replayed | Kind::Sent => true,
+        }
     }
 
     /// Returns whether the job is known to have come back.
@@ -86,7 +94,7 @@ impl Repetition {
                 "No job has that ID and payload now, so it may have run. If the server has lost it in a failover or restart \
                  instead, use `onceoverd replay` with `--again`, which also repeats any such job that has run."
             }
-            Kind::RemovedAgain => "To undo that, bring back the copy of that change instead.",
+            Kind::RemovedAgain => "If the job is still needed, use the later copy.",
             _ if is_single => "To add it a second time, use `onceoverd replay` with `--again`.",
             Kind::Original | Kind::Replayed => &format!("To add it anyway, {only_that_job}."),
             Kind::BroughtBack => return self.reason.clone(),

@@ -1,6 +1,6 @@
 //! What previews, results and lists say about saved copies.
 
-use super::{Copies, storage};
+use super::storage;
 use onceover_activity::Entry;
 use onceover_activity::saved::{Archive, Receipt, SavedJob, Selection};
 use onceover_backend::saved::Tie;
@@ -106,8 +106,15 @@ pub(super) fn reused_id(archive: &Archive, selection: &Selection) -> Result<Opti
 }
 
 /// Says that a job's ID has selected the newest of several copies.
-pub fn older_copies(copies: &Copies) -> Result<Option<String>> {
-    let reused = reused_id(&copies.archive, &copies.selection)?;
+pub fn older_copies(archive: &Archive, selection: &Selection) -> Result<Option<String>> {
+    let mut selection = selection.clone();
+    // Queues with different prefixes can share the typed name.
+    if selection.id.is_some()
+        && let Some(selected) = archive.page(&selection, i64::MAX).map_err(storage)?.first()
+    {
+        selection.queues.retain(|queue| queue.name == selected.copy.job.queue);
+    }
+    let reused = reused_id(archive, &selection)?;
     Ok(reused.map(|text| text + " The newest copy is selected. To select another, also pass its change."))
 }
 
