@@ -194,6 +194,16 @@ def test_a_job_that_was_removed_again_comes_back_only_from_its_latest_copy(t, op
     assert [row["id"] for row in rows(*in_queue(t, "jobs"))] == [back["job"]]
 
 
+@on("bunqueue")
+def test_a_later_copy_that_cannot_come_back_does_not_block_an_earlier_one(t):
+    change = run(*in_queue(t, "remove", t.server.add("q", {"v": 1}, jobId="u"), "--yes")).stderr.split()[-1]
+    run(*in_queue(t, "replay", "--change", change, "--yes"))
+    run(*in_queue(t, "remove", "u", "--yes", "--no-save"))
+    t.server.add("q", {"v": 1}, jobId="u", dependsOn=[t.server.add("other")])
+    run(*in_queue(t, "remove", "u", "--yes"))
+    assert [row["job"] for row in rows(*in_queue(t, "replay", "--change", change, "--again", "--yes"))] == ["u"]
+
+
 @on("bullmq")
 def test_reports_name_the_password_that_their_commands_omit(t):
     t.server.redis("DEL", f"bull:q:{t.server.add('q')}")

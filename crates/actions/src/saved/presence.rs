@@ -87,10 +87,17 @@ fn next_copy(copies: &Copies, saved: &SavedJob) -> Result<Option<SavedJob>> {
     let job = &saved.copy.job;
     let mut selection = Selection { id: Some(id), queues: copies.selection.queues.clone(), ..Selection::default() };
     selection.queues.retain(|queue| queue.name == job.queue);
-    let page = copies.archive.page(&selection, i64::MAX).map_err(storage)?;
-    Ok(page
-        .into_iter()
-        .find(|later| later.number > saved.number && later.is_confirmed && later.copy.job.may_have_work_of(job)))
+    for later in copies.archive.page(&selection, i64::MAX).map_err(storage)? {
+        // A job that came back has no tie, and a copy with one could not be brought back instead.
+        if later.number > saved.number
+            && later.is_confirmed
+            && later.copy.tie.is_none()
+            && later.copy.job.may_have_work_of(job)
+        {
+            return Ok(Some(later));
+        }
+    }
+    Ok(None)
 }
 
 fn lookups(copies: &Copies, numbers: &[i64], found: &mut Found) -> Result<BTreeMap<QueueName, Lookups>> {
