@@ -211,10 +211,19 @@ export function greatIntegers(value: Literal): string[] {
   return numbers(value).filter((text) => /^-?\d+$/.test(text) && !isExact(text));
 }
 
-/** Returns the decimals that have more digits than any float needs. */
+/** Returns the decimals that are more precise than a float, by the same rule as the preview of an add. */
 export function longDecimals(value: Literal): string[] {
-  const digits = (text: string): string => text.replace(/e.*|[-.]/gi, '').replace(/^0+|0+$/g, '');
-  return numbers(value).filter((text) => /[.e]/i.test(text) && digits(text).length > FLOAT_DIGITS_MAX);
+  return numbers(value).filter((text) => /[.e]/i.test(text) && Number.isFinite(Number(text)) && !isFloat(text));
+}
+
+/** Returns whether a decimal is a float that was printed with any number of digits. */
+function isFloat(decimal: string): boolean {
+  const digits = (text: string): string => /[1-9](\d*[1-9])?/.exec(text.replace(/e.*|\./gi, ''))?.[0] ?? '0';
+  const given = digits(decimal);
+  const float = Number(decimal);
+  return [String(float), float.toPrecision(Math.min(given.length, PRECISION_MAX))].some(
+    (text) => digits(text) === given,
+  );
 }
 
 function numbers(value: Literal): string[] {
@@ -223,7 +232,8 @@ function numbers(value: Literal): string[] {
   return value.kind === 'object' ? value.members.flatMap(([, member]) => numbers(member)) : [];
 }
 
-const FLOAT_DIGITS_MAX = 17;
+/** The limit of `toPrecision`. */
+const PRECISION_MAX = 100;
 
 const isExact = (integer: string) => BigInt(Number(integer)) === BigInt(integer);
 

@@ -34,9 +34,9 @@ it('warns about a job ID that BullMQ rejects, and about rounded integers', () =>
 it('warns only about a decimal that is longer than a float', () => {
   const text = program(
     { system: 'bullmq' },
-    { dataText: '[0.10000000000000001, 1.50000000000000000000, 0.123456789012345678]' },
+    { dataText: '[0.10000000000000001, 1.50000000000000000000, 1.1000000000000000888178, 0.0, 9.0000000000000001]' },
   );
-  expect(text.match(/JavaScript rounds.*/g)).toEqual([expect.stringContaining('number 0.123456789012345678')]);
+  expect(text.match(/JavaScript rounds.*/g)).toEqual([expect.stringContaining('number 9.0000000000000001')]);
 });
 
 it("uses Conveyor's names for deduplication options", () => {
