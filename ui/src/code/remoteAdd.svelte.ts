@@ -7,8 +7,11 @@ import { isBullMq, queueLabel } from '../lib/queueId';
 import { connectionState, currentTarget } from '../lib/route.svelte';
 import { codeTarget } from '../lib/system';
 import { toasts } from '../lib/toasts.svelte';
-import { bullmqProgram, fromStoredOptions, type BullmqAdd } from './bullmq';
+import type { BullmqAdd } from './bullmq';
 import type { Options } from './code';
+
+/** Keeps the code generators out of the startup bundle. */
+const generator = (): Promise<typeof import('./bullmq')> => import('./bullmq');
 
 /** The program in the "Copy as code" dialog, or null while the dialog is closed. */
 export const remoteCode = connectionState<{ text: string | null }>({ text: null });
@@ -37,7 +40,7 @@ export function showAddAsCode(row: AddRow): Promise<void> {
 async function show(queue: string, read: () => Promise<BullmqAdd>): Promise<void> {
   const target = currentTarget();
   try {
-    const [add] = await Promise.all([read(), refreshLibrary(queue)]);
+    const [add, { bullmqProgram }] = await Promise.all([read(), generator(), refreshLibrary(queue)]);
     const { address = '', isBull = add.isBull } = codeTarget('bullmq', queue);
     const text = bullmqProgram(add, address, isBull);
     if (target === currentTarget()) remoteCode.text = text;
@@ -52,6 +55,7 @@ async function readLoggedAdd(seq: number): Promise<BullmqAdd> {
     ask({ type: 'addData', seq, plain: true }),
   ]);
   const options = Object.fromEntries(asked.map(({ name, value }) => [name, JSON.parse(value) as Options[string]]));
+  const { fromStoredOptions } = await generator();
   return { queue: queueLabel(row.queue), name: row.name, dataText: data.text, ...fromStoredOptions(options) };
 }
 
@@ -65,5 +69,6 @@ async function readJob(id: string): Promise<BullmqAdd> {
   if (!options) throw new Error('The job has no valid options.');
   // Bull stores these three defaults with every job. BullMQ stores only `attempts`.
   const isBull = ['attempts', 'delay', 'timestamp'].every((option) => option in options);
+  const { fromStoredOptions } = await generator();
   return { queue, name, dataText: data.text, isBull, ...fromStoredOptions(options) };
 }
