@@ -1,4 +1,7 @@
 """Workers receive the jobs of a bulk change in their original order."""
+import itertools
+import time
+
 import pytest
 
 from conformance.drivers import HOUR
@@ -11,6 +14,7 @@ FRONT_ENDS = [
 ]
 # More than one batch, and in neither alphabetical order nor its reverse.
 NUMBERS = [number * 5 % 12 for number in range(12)]
+IDS = {"generated": [None] * 5, "numbers": ["30", "9", "41", "7", "100"], "mixed": ["d", None, "b", None, "c"]}
 
 
 def change_all(t, front_end, action, state):
@@ -31,6 +35,56 @@ def test_retry(t, front_end):
     for number in NUMBERS:
         t.server.fail("q", jobs[number])
     change_all(t, front_end, "retry", "failed")
+    same([t.server.take("q") for _ in jobs], jobs)
+
+
+def add_in_one_millisecond(t, ids, **options):
+    # bunqueue cannot compute with a 64-bit integer.
+    timestamp = time.time() * 1000 // 1
+    return [t.server.add("q", timestamp=timestamp, **({"jobId": job} if job else {}), **options) for job in ids]
+
+
+def change_selected(t, action, jobs):
+    t.connect(allow_changes=True)
+    request = {"action": action, "jobs": {"by": "ids", "ids": [f"q/{job}" for job in jobs]}}
+    t.change("bulkJobs", **request, plan=t.rpc("jobsPreview", **request)["plan"])
+
+
+@pytest.mark.parametrize("is_selected", [False, True], ids=["all", "selected"])
+@pytest.mark.parametrize(("server", "ids"), [
+    pytest.param(*server.values, IDS[kind], id=f"{server.id}-{kind}")
+    for server, kind in [(BULLMQ[0], "generated"), (BULL, "generated"), *itertools.product((BUNQUEUE, ONCEOVER), IDS)]
+])
+def test_retry_of_jobs_from_one_millisecond(t, ids, is_selected):
+    jobs = [t.server.take("q") for _ in add_in_one_millisecond(t, ids)]
+    for job in reversed(jobs):
+        t.server.fail("q", job)
+    # The first job now has the latest run.
+    t.cli("retry", jobs[0], "--yes")
+    t.server.fail("q", t.server.take("q"))
+    if is_selected:
+        change_selected(t, "retry", jobs[2:] + jobs[:2])
+    else:
+        change_all(t, "cli", "retry", "failed")
+    same([t.server.take("q") for _ in jobs], jobs)
+
+
+@pytest.mark.parametrize(("server", "front_end"), [pytest.param(*BULL.values, front_end, id=front_end) for front_end in ("cli", "ui")])
+def test_retry_of_bull_jobs_with_numbers_as_custom_ids(t, front_end):
+    jobs = [t.server.take("q") for _ in add_in_one_millisecond(t, IDS["numbers"])]
+    for job in jobs:
+        t.server.fail("q", job)
+        # Redis records only times, and lists the jobs that failed in one millisecond by their IDs.
+        time.sleep(0.002)
+    change_all(t, front_end, "retry", "failed")
+    same([t.server.take("q") for _ in jobs], jobs)
+
+
+@pytest.mark.parametrize("server", [ONCEOVER])
+@pytest.mark.parametrize("kind", ["numbers", "mixed"])
+def test_promotion_of_selected_jobs_from_one_millisecond(t, kind):
+    jobs = add_in_one_millisecond(t, IDS[kind], delay=HOUR)
+    change_selected(t, "promote", jobs[2:] + jobs[:2])
     same([t.server.take("q") for _ in jobs], jobs)
 
 

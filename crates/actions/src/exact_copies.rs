@@ -165,7 +165,7 @@ struct Identity<'a> {
 /// Returns `None` for a job that cannot be a copy of any other.
 fn identity(job: &Job, now: i64) -> Option<Identity<'_>> {
     let options = job.links.options?;
-    if !options.has_generated_id || job.links.origin.is_some_and(|origin| !origin.is_independent) {
+    if job.links.has_generated_id != Some(true) || job.links.origin.is_some_and(|origin| !origin.is_independent) {
         return None;
     }
     let is_postponed = job.state == JobState::Delayed && job.attempts <= Some(0) && job.runs_at? > now;
@@ -215,7 +215,7 @@ fn split_into_series(jobs: &[Job], identities: &[Option<Identity<'_>>], gaps: &H
 fn number_by_time(jobs: &[Job], identities: &[Option<Identity<'_>>], time: fn(&Job) -> Option<i64>) -> Vec<usize> {
     let mut unordered = HashSet::from([None]);
     for job in jobs {
-        if !job.links.options.is_some_and(|options| options.has_generated_id) {
+        if job.links.has_generated_id != Some(true) {
             unordered.insert(time(job));
         }
     }

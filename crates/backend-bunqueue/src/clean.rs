@@ -4,7 +4,6 @@
 //! that others need. The age is measured when the command runs, so it also admits slightly newer jobs. If one of those may be outside
 //! the plan, the count must be exact, and each job is checked first.
 
-use crate::change::wins_tie;
 use crate::connection::Command;
 use crate::old_jobs::aged_from;
 use crate::{Client, ServerKind, checked, parse};
@@ -50,7 +49,8 @@ impl Client {
             return Ok(Removable { jobs: batch.jobs.iter().collect(), ..removable });
         }
         for (job, is_needed) in batch.jobs.iter().zip(self.may_be_needed(batch.jobs).await?) {
-            removable.obstacle = obstacles.iter().copied().find(|other| !is_cleaned_before(job, other));
+            // The servers differ in which job of one millisecond they remove first.
+            removable.obstacle = obstacles.iter().copied().find(|other| aged_from(other) <= aged_from(job));
             if removable.obstacle.is_some() {
                 break;
             }
@@ -114,10 +114,6 @@ fn listed_until(plan: &CleanJobs) -> i64 {
         return plan.cleanup.until;
     }
     plan.targets.last().map_or(i64::MIN, |target| aged_from(&target.job))
-}
-
-fn is_cleaned_before(job: &Job, other: &Job) -> bool {
-    aged_from(job) < aged_from(other) || (aged_from(job) == aged_from(other) && wins_tie(job, other))
 }
 
 fn summarize(batch: CleanBatch<'_>, removable: &Removable<'_>, ids: &[String]) -> Cleaned {

@@ -30,9 +30,5 @@ pub fn of_record(record: &Value) -> Option<ListedOptions> {
     let ready_at = timestamp(&record["runAt"])?;
     // The record has no `delay` field.
     ready_at.saturating_sub(timestamp(&record["createdAt"])?).hash(&mut hasher);
-    Some(ListedOptions {
-        digest: hasher.finish(),
-        has_generated_id: record["customId"].is_null(),
-        ready_at: Some(ready_at),
-    })
+    Some(ListedOptions { digest: hasher.finish(), ready_at: Some(ready_at) })
 }

@@ -107,6 +107,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
             expires_at: job["createdAt"].as_f64().zip(job["ttl"].as_f64()).map(|(at, ttl)| (at + ttl) as i64),
             stalls: record.stall_count.unwrap_or(0),
             add_number: None,
+            has_generated_id: Some(job["customId"].is_null()),
             origin: Some(crate::replay::origin(job, &links)),
             options: None,
         },

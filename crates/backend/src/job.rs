@@ -123,6 +123,8 @@ pub struct RowLinks {
     pub stalls: u64,
     /// Increases with each job that the server creates. Only the local broker reports it.
     pub add_number: Option<u64>,
+    /// Whether the server chose the job's ID. On Redis, this is known only if the job's options were read.
+    pub has_generated_id: Option<bool>,
     pub origin: Option<JobOrigin>,
     /// A backend may leave this out unless [`JobsQuery::with_options`] is set.
     pub options: Option<ListedOptions>,
@@ -137,8 +139,6 @@ pub struct RowLinks {
 pub struct ListedOptions {
     /// Equal for two jobs if all their options are. It is valid only within this process.
     pub digest: u64,
-    /// The server chose the job's ID.
-    pub has_generated_id: bool,
     /// The due time, on a server that orders its waiting jobs by it.
     pub ready_at: Option<i64>,
 }

@@ -137,11 +137,11 @@ impl Guarded {
                 None => open.push(job),
             }
         }
-        change.sort_to_run(&mut open);
         let mut order = ListOrder::NextFirst;
-        if change == JobChange::Remove && selection == Selection::Named {
-            order = self.sort_selection(&mut open).await;
+        if selection == Selection::Named {
+            order = self.sort_selection(change, &mut open).await;
         }
+        change.sort_to_run(self.system(), &mut open);
         // A selection by state retries only the first of several jobs with one key, which should be the newest.
         let prefers_newest = change == JobChange::Retry && selection == Selection::Matching;
         if prefers_newest {

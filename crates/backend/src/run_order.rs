@@ -2,8 +2,8 @@
 
 use crate::budget::time_limit;
 use crate::saved::ListOrder;
-use crate::{Backend, BoxFuture, Guarded, Instant, Job, JobChange, JobState, JobsQuery};
-use std::collections::{HashMap, HashSet};
+use crate::{Backend, BoxFuture, Guarded, Instant, Job, JobChange, JobState, JobsQuery, System};
+use std::collections::HashMap;
 use std::time::Duration;
 
 /// The limits of the search for the positions of selected jobs.
@@ -13,31 +13,32 @@ const SEARCH_TIME: Duration = Duration::from_secs(2);
 impl JobChange {
     /// Sorts jobs from the order of their list into the order in which they should run: delayed jobs by their due time, and others by
     /// their add. A removal keeps the list's order, and a requeue has only one job.
-    pub fn sort_to_run(self, jobs: &mut [Job]) {
+    pub fn sort_to_run(self, system: System, jobs: &mut [Job]) {
         match self {
             JobChange::Remove | JobChange::Requeue => {}
             JobChange::Promote => {
-                sort_by_add(jobs);
+                sort_by_add(system, jobs);
                 jobs.sort_by_key(|job| job.runs_at);
             }
             JobChange::Retry => {
                 // Finished jobs are listed newest first.
                 jobs.reverse();
-                sort_by_add(jobs);
+                sort_by_add(system, jobs);
             }
         }
     }
 }
 
-/// Orders the jobs of one millisecond by the numbers or IDs that the server gave them, or else by their last runs.
-fn sort_by_add(jobs: &mut [Job]) {
+/// Orders the jobs of one millisecond by the numbers or IDs that the server gave them. Otherwise they keep the order of their list,
+/// except for finished jobs on Redis. Those are listed by their finish times, so the start of their last run is the better evidence.
+fn sort_by_add(system: System, jobs: &mut [Job]) {
     jobs.sort_by_key(|job| job.added_at);
     for tied in jobs.chunk_by_mut(|a, b| a.added_at == b.added_at) {
         if tied.iter().all(|job| job.links.add_number.is_some()) {
             tied.sort_by_key(|job| job.links.add_number);
         } else if tied.iter().all(Job::has_ascending_id) {
             tied.sort_by(|a, b| (a.id.len(), &a.id).cmp(&(b.id.len(), &b.id)));
-        } else if tied.iter().all(|job| job.runs_at.is_none()) {
+        } else if system.is_on_redis() && tied.iter().all(|job| job.runs_at.is_none()) {
             tied.sort_by_key(|job| (job.started_at, job.finished_at));
         }
     }
@@ -46,37 +47,54 @@ fn sort_by_add(jobs: &mut [Job]) {
 impl Job {
     /// Returns whether the server chose the job's ID, so that a later add has a greater one. A flow's IDs come from its client.
     pub fn has_ascending_id(&self) -> bool {
-        match self.links.options {
-            Some(options) => options.has_generated_id && self.links.origin.is_none_or(|origin| origin.is_independent),
+        match self.links.has_generated_id {
+            Some(is_generated) => is_generated && self.links.origin.is_none_or(|origin| origin.is_independent),
             None => self.id.parse::<u64>().is_ok(),
         }
     }
 }
 
+/// Returns the states whose lists can add to what the jobs' records say about their order.
+fn listed_states(change: JobChange, is_on_redis: bool) -> &'static [JobState] {
+    match change {
+        // The copy of a prioritized or delayed job has its score.
+        JobChange::Remove if is_on_redis => &[JobState::Waiting],
+        JobChange::Remove => &[JobState::Waiting, JobState::Prioritized, JobState::Delayed],
+        JobChange::Promote => &[JobState::Delayed],
+        JobChange::Retry if !is_on_redis => &[JobState::Failed, JobState::Completed],
+        JobChange::Retry | JobChange::Requeue => &[],
+    }
+}
+
+/// Returns whether a job without a number or an ascending ID was added in the same millisecond as another.
+fn has_unordered_tie(jobs: &[Job], indexes: &[usize]) -> bool {
+    let mut counts: HashMap<Option<i64>, usize> = HashMap::new();
+    for index in indexes {
+        *counts.entry(jobs[*index].added_at).or_default() += 1;
+    }
+    let is_unordered =
+        |job: &Job| job.links.add_number.is_none() && !job.has_ascending_id() && counts[&job.added_at] > 1;
+    indexes.iter().any(|index| is_unordered(&jobs[*index]))
+}
+
 impl Guarded {
-    /// Sorts the queued jobs whose order only their list shows, so that their copies do not come back in the order of the user's clicks.
-    pub(crate) fn sort_selection<'a>(&'a self, jobs: &'a mut [Job]) -> BoxFuture<'a, ListOrder> {
+    /// Sorts the jobs whose order only their list shows, so that they do not run or come back in the order of the user's clicks.
+    pub(crate) fn sort_selection<'a>(&'a self, change: JobChange, jobs: &'a mut [Job]) -> BoxFuture<'a, ListOrder> {
         Box::pin(async move {
             let deadline = Instant::now() + time_limit(SEARCH_TIME);
-            // Redis has a score for a prioritized or delayed job, but does not record when a job began to wait.
             let is_on_redis = self.system().is_on_redis();
-            let states: &[JobState] = if is_on_redis {
-                &[JobState::Waiting]
-            } else {
-                &[JobState::Waiting, JobState::Prioritized, JobState::Delayed]
-            };
             let mut order = ListOrder::NextFirst;
-            for &state in states {
+            for &state in listed_states(change, is_on_redis) {
+                // Redis does not record when a job began to wait.
+                let lacks_times = is_on_redis && state == JobState::Waiting;
                 let mut queues: HashMap<String, Vec<usize>> = HashMap::new();
                 for (index, job) in jobs.iter().enumerate() {
-                    let has_rank = job.links.add_number.is_some() || job.has_ascending_id();
-                    if job.state == state && (is_on_redis || !has_rank) {
+                    if job.state == state {
                         queues.entry(job.queue.to_string()).or_default().push(index);
                     }
                 }
                 for (queue, indexes) in queues {
-                    let times: HashSet<_> = indexes.iter().map(|index| jobs[*index].added_at).collect();
-                    if indexes.len() == 1 || (!is_on_redis && times.len() == indexes.len()) {
+                    if indexes.len() == 1 || !(lacks_times || has_unordered_tie(jobs, &indexes)) {
                         continue;
                     }
                     let mut sorted: Vec<Job> = indexes.iter().map(|index| jobs[*index].clone()).collect();

@@ -97,7 +97,7 @@ pub async fn change(backend: &Guarded, address: &ServerUrl, args: &ChangeOptions
 /// Plans the change. A job that would be skipped does not count toward `--limit`, so that repeating a command makes progress.
 async fn plan(backend: &Guarded, args: &ChangeOptions, mut jobs: Vec<Job>) -> Result<Plan<ChangeJobs>, Error> {
     let selection = if args.id.is_some() { Selection::Named } else { Selection::Matching };
-    args.change.sort_to_run(&mut jobs);
+    args.change.sort_to_run(backend.system(), &mut jobs);
     let plan_for = |mut jobs: Vec<Job>| {
         // A plan expects finished jobs as they are listed, newest first.
         if args.change == JobChange::Retry {

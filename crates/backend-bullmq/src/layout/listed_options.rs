@@ -8,24 +8,29 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+type Options = BTreeMap<String, Value>;
+
 /// Fills in the options of each job, unless they are too large to load.
 pub async fn read(conn: &Connection, keyspace: &Keyspace, jobs: &mut [Job]) -> Result<(), Error> {
     let hashes: Vec<String> = jobs.iter().map(|job| keyspace.key(&job.id)).collect();
     let selection = Selection { short: &["priority"], values: &["opts", "name"], ..Selection::default() };
     for (job, record) in jobs.iter_mut().zip(fields::read(conn, &hashes, selection).await?) {
-        job.links.options = summarize(&job.id, &record);
+        let Some(options) = record.text("opts").and_then(|text| serde_json::from_str::<Options>(text).ok()) else {
+            continue;
+        };
+        // A flow or a schedule chooses an ID without setting the option.
+        job.links.has_generated_id =
+            Some(options.get("jobId").is_none_or(Value::is_null) && job.id.parse::<u64>().is_ok());
+        job.links.options = summarize(options, &record);
     }
     Ok(())
 }
 
-fn summarize(id: &str, record: &Record) -> Option<ListedOptions> {
-    let mut options: BTreeMap<String, Value> = serde_json::from_str(record.text("opts")?).ok()?;
+fn summarize(mut options: Options, record: &Record) -> Option<ListedOptions> {
     // Bull stores the time of every add as an option.
     options.remove("timestamp");
     let mut hasher = DefaultHasher::new();
     // `changePriority` leaves the options as they were, and a row has only the size of a very long name.
     (&options, record.text("priority"), record.text("name")?).hash(&mut hasher);
-    // A flow or a schedule chooses an ID without setting the option.
-    let has_generated_id = options.get("jobId").is_none_or(Value::is_null) && id.parse::<u64>().is_ok();
-    Some(ListedOptions { digest: hasher.finish(), has_generated_id, ready_at: None })
+    Some(ListedOptions { digest: hasher.finish(), ready_at: None })
 }

@@ -75,6 +75,7 @@ pub(super) fn describe_with_version(core: &CoreView<'_>, job: &Job, version: Str
             expires_at: job.expires_at().map(|at| at.0),
             stalls: job.stall_count.into(),
             add_number: Some(job.generation.0),
+            has_generated_id: Some(!job.has_custom_id),
             origin: Some(JobOrigin { is_independent, delay_ms: job.spec.delay.0.unsigned_abs() }),
             options: None,
             saved: None,
