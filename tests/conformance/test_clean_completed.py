@@ -73,14 +73,33 @@ def test_child_of_a_waiting_parent(t, is_parent_removed):
     same(confirm(t, prompt, [older, child, newer]), [older] if is_parent_removed else [older, newer])
 
 
-def test_limit_within_one_millisecond(t):
-    jobs = [t.server.add("q", jobId=f"job-{number}") for number in (3, 1, 4, 0, 2)]
-    taken = [t.server.take("q") for _ in jobs]
+def complete_together(t, ids):
+    """Completes jobs in one request, and in reverse order."""
+    jobs = [t.server.add("q", **({"jobId": job} if job else {})) for job in ids]
+    taken = [t.server.take("q") for _ in jobs][::-1]
     t.server.wire.call("ACKB", ids=taken, tokens=[t.server.locks.pop(job) for job in taken])
-    prompt = ask(t, "clean", "--limit", "2")
-    same([job for job in confirm(t, prompt, jobs) if job not in prompt.preview], [])
+    return jobs
+
+
+@pytest.mark.parametrize("ids", [["job-3", "job-1", "job-4", "job-0", "job-2"], ["3", "1", "4", "0", "2"]], ids=["names", "numbers"])
+def test_limit_within_one_millisecond(t, ids):
+    jobs = [complete(t), *complete_together(t, ids)]
+    prompt = ask(t, "clean", "--limit", "3")
+    _, output, messages = prompt.confirm()
+    gone = [job for job in jobs if t.server.state("q", job) is None]
+    same([job for job in gone if f"`{job}`" not in prompt.preview], [])
+    same([json.loads(output)[count] for count in ("removed", "skipped")], [len(gone), 3 - len(gone)])
+    same(["changed after" in messages, "the preview did not name" in messages], [False, len(gone) < 3])
     t.cli("clean", "--yes")
     same({t.server.state("q", job) for job in jobs}, {None})
+
+
+def test_limit_is_exact_for_generated_ids(t):
+    jobs = complete_together(t, [None] * 5)
+    prompt = ask(t, "clean", "--limit", "2")
+    gone = confirm(t, prompt, jobs)
+    same(len(gone), 2)
+    contains(prompt.preview, *gone)
 
 
 def test_list_shrinks_while_it_is_read(t, relay):

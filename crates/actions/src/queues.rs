@@ -83,10 +83,20 @@ pub(crate) fn pause_advice(state: JobState, removed: u64, changed: u64) -> &'sta
     ""
 }
 
+/// Returns sentences, each with a leading space, about the old jobs that a cleanup did not remove.
+pub fn clean_leftovers(cleaned: &Cleaned) -> String {
+    let mut text = leftover_note(cleaned.kept, cleaned.skipped - cleaned.unreachable);
+    if cleaned.unreachable > 0 && cleaned.error.is_none() {
+        let jobs = plural(cleaned.unreachable, "job");
+        text += &format!(" Skipped {jobs}, because the server could also remove a job that the preview did not name.");
+    }
+    text
+}
+
 /// Summarizes a cleanup, including the error that stopped it.
 pub fn clean_summary(state: JobState, cleaned: &Cleaned) -> String {
     let removed = plural(cleaned.removed, &format!("{} job", state.as_str()));
-    let text = format!("Removed {removed}.{}", leftover_note(cleaned.kept, cleaned.skipped));
+    let text = format!("Removed {removed}.{}", clean_leftovers(cleaned));
     match &cleaned.error {
         Some(error) if error.kind == ErrorKind::Unconfirmed => format!("{text} More may have been removed. {error}"),
         Some(error) => text + &stop_note(error),

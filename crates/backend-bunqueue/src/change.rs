@@ -22,7 +22,7 @@ pub fn key_taken(owner: &str) -> String {
 }
 
 /// Returns whether both servers put `first` before `second` if their times are equal. bunqueue compares IDs, and Onceover adds.
-fn wins_tie(first: &Job, second: &Job) -> bool {
+pub(crate) fn wins_tie(first: &Job, second: &Job) -> bool {
     first.has_ascending_id() && second.has_ascending_id() && first.id < second.id
 }
 

@@ -4,6 +4,7 @@
 //! that others need. The age is measured when the command runs, so it also admits slightly newer jobs. If one of those may be outside
 //! the plan, the count must be exact, and each job is checked first.
 
+use crate::change::wins_tie;
 use crate::connection::Command;
 use crate::old_jobs::aged_from;
 use crate::{Client, ServerKind, checked, parse};
@@ -24,6 +25,8 @@ struct Removable<'a> {
     kept: u64,
     /// A job outside the plan that the server would remove before the rest of the batch.
     obstacle: Option<&'a Job>,
+    /// The number of jobs that come after the obstacle.
+    unreachable: u64,
 }
 
 impl Client {
@@ -48,13 +51,14 @@ impl Client {
         if is_age_enough {
             return Ok(Removable { jobs: batch.jobs.iter().collect(), ..removable });
         }
-        for (job, is_needed) in batch.jobs.iter().zip(self.may_be_needed(batch.jobs).await?) {
-            // The servers differ in which job of one millisecond they remove first.
-            removable.obstacle = obstacles.iter().copied().find(|other| aged_from(other) <= aged_from(job));
+        let needed = self.may_be_needed(batch.jobs).await?;
+        for (index, job) in batch.jobs.iter().enumerate() {
+            removable.obstacle = obstacles.iter().copied().find(|other| !is_cleaned_before(job, other));
             if removable.obstacle.is_some() {
+                removable.unreachable = (batch.jobs.len() - index) as u64;
                 break;
             }
-            if is_needed {
+            if needed[index] {
                 removable.kept += 1;
             } else if self.is_still_completed(job).await? {
                 removable.jobs.push(job);
@@ -116,6 +120,10 @@ fn listed_until(plan: &CleanJobs) -> i64 {
     plan.targets.last().map_or(i64::MIN, |target| aged_from(&target.job))
 }
 
+fn is_cleaned_before(job: &Job, other: &Job) -> bool {
+    aged_from(job) < aged_from(other) || (aged_from(job) == aged_from(other) && wins_tie(job, other))
+}
+
 fn summarize(batch: CleanBatch<'_>, removable: &Removable<'_>, ids: &[String]) -> Cleaned {
     let mut unplanned: HashSet<&str> = ids.iter().map(String::as_str).collect();
     for job in batch.jobs.iter().chain(batch.plan.targets.iter().map(|target| &target.job)) {
@@ -144,6 +152,7 @@ fn summarize(batch: CleanBatch<'_>, removable: &Removable<'_>, ids: &[String]) -
         kept: removable.kept,
         outcomes: Vec::new(),
         skipped,
+        unreachable: removable.unreachable.min(skipped),
         error: problem.map(|text| Error::new(ErrorKind::Other, text)),
     }
 }

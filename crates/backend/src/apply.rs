@@ -91,6 +91,7 @@ impl Guarded {
                 let cleaned = self.write_one(capability, self.clean_batch(batch)).await?;
                 (total.removed, total.skipped) = (total.removed + cleaned.removed, total.skipped + cleaned.skipped);
                 total.kept += cleaned.kept;
+                total.unreachable += cleaned.unreachable;
                 cleaned.error.map_or(Ok(()), Err)?;
             }
             Ok(())

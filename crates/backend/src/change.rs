@@ -150,8 +150,10 @@ pub struct Cleaned {
     pub removed: u64,
     /// The number of old jobs that were left because other work still needs them.
     pub kept: u64,
-    /// The number of planned jobs that had changed since the preview.
+    /// The number of planned jobs that had changed since the preview, or are `unreachable`.
     pub skipped: u64,
+    /// The number of skipped jobs that the server could not remove without first removing a job outside the plan.
+    pub unreachable: u64,
     /// The error that stopped the cleanup. If it is [`ErrorKind::Unconfirmed`], more jobs may have been removed.
     pub error: Option<Error>,
     /// The outcome of each job of one batch. Empty if the server only counts them, which it may do only for completed jobs.
@@ -168,6 +170,7 @@ impl Cleaned {
             kept: 0,
             outcomes: outcomes.to_vec(),
             skipped: skipped as u64,
+            unreachable: 0,
             error: outcomes.iter().find_map(Outcome::error),
         }
     }

@@ -77,11 +77,13 @@ pub async fn clean(
             return Ok(FAILURE);
         }
         let has_more = plan.has_more;
-        let Cleaned { removed, kept, skipped, error, .. } =
-            with_progress(archive, plan.targets.len() as u64, backend.clean(plan)).await;
-        cleaned =
-            Cleaned { removed: cleaned.removed + removed, skipped: cleaned.skipped + skipped, kept, error, ..cleaned };
-        if !has_more || removed == 0 || cleaned.error.is_some() {
+        let step = with_progress(archive, plan.targets.len() as u64, backend.clean(plan)).await;
+        cleaned.removed += step.removed;
+        cleaned.skipped += step.skipped;
+        cleaned.unreachable += step.unreachable;
+        cleaned.kept = step.kept;
+        cleaned.error = step.error;
+        if !has_more || step.removed == 0 || cleaned.error.is_some() {
             break;
         }
     }

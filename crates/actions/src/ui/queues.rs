@@ -12,7 +12,7 @@ use onceover_views::api::request::CleanRequest;
 use onceover_views::api::result::{Outcome, done, ended_early, not_found, refused};
 use onceover_views::api::view::{ActionResult, ApiError, CleanPreview, CleanableState, RefusalCode};
 use onceover_views::changes::queues as clean;
-use onceover_views::changes::queues::{leftover_note, pause_message};
+use onceover_views::changes::queues::pause_message;
 use onceover_views::query::limits::{CLEAN_PREVIEW_TIME_MAX, SAMPLE_ROWS};
 use onceover_views::query::plan_store::Subject;
 use onceover_views::text::words::{backend_state_view, code, queue_name};
@@ -53,7 +53,7 @@ pub async fn clean(source: &dyn RowSource, plan_id: Option<&str>, request: Clean
     let more = if has_more { " More jobs may be old enough. Clean again to remove them." } else { "" };
     let summary = clean::summary(&request.queue, cleaned.removed, cleaned.kept + cleaned.skipped);
     let advice = actions::pause_advice(state, cleaned.removed, cleaned.skipped);
-    let message = format!("{summary}{}{more}{advice}", leftover_note(cleaned.kept, cleaned.skipped));
+    let message = format!("{summary}{}{more}{advice}", actions::clean_leftovers(&cleaned));
     let result = match &cleaned.error {
         Some(error) => ended_early(error, actions::clean_summary(state, &cleaned)),
         None if cleaned.removed == 0 && cleaned.skipped > 0 => refused(RefusalCode::Changed, message),
