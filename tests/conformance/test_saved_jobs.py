@@ -481,9 +481,11 @@ def test_a_reused_id_names_the_queue_of_the_failed_job(t):
 
 
 @on("bunqueue")
-def test_a_new_payload_is_not_called_older(t):
-    job = t.server.add_in_state("q", "completed", key="k", replace=True)
-    t.server.add("q", key="k", replace=True)
+@pytest.mark.parametrize("gap_ms", [0, 1])
+def test_a_new_payload_is_not_called_older(t, gap_ms):
+    job = t.server.add_in_state("q", "completed", key="k", replace=True, timestamp=1_000_000)
+    owner = t.server.add("q", key="k", replace=True, timestamp=1_000_000 + gap_ms)
+    assert "older payload" not in run(*in_queue(t, "replay", owner), code=1).stderr
     contains(run(*in_queue(t, "replay", job), code=1).stderr, "older payload")
     assert "older payload" not in run(*in_queue(t, "replay", job, "--data", '"new"', "--yes")).stderr
 

@@ -280,7 +280,11 @@ async fn original_status(backend: &Guarded, plan: &AddJob) -> Result<StatusRepor
 /// Returns the job that holds a replay's key, if it is newer than the replayed job. This needs no add log.
 fn newer_owner(plan: &AddJob) -> Option<NewerWork> {
     let owner = plan.prediction.held.as_ref()?.owner.as_ref()?;
-    let is_newer = plan.request.replay_of().is_none() && owner.added_at? > plan.request.job_added_at?;
+    let source = plan.request.source_job.as_ref()?;
+    let added_at = owner.added_at?;
+    // Of two adds in one millisecond, the later one has taken the key.
+    let is_later = added_at > source.added_at || (added_at == source.added_at && owner.id != source.id);
+    let is_newer = plan.request.replay_of().is_none() && is_later;
     (is_newer && owner.state.is_unfinished()).then(|| NewerWork { job: Some(owner.id.clone()), is_pending: true })
 }
 

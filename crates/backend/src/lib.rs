@@ -120,7 +120,8 @@ pub use queue_health::{Gap, MAX_WAIT_MS, QueueHealth, QueueStatus, WORKER_RESTAR
 pub use queue_identity::{NameMatch, Namesakes, QueueIdentity, QueueName, QueueSystem, resolve_queue};
 pub use refusal::{FAILED_NOT_EDITABLE, JobAction, JobLinks, Refusal};
 pub use request::{
-    AddEdits, AddKey, AddRequest, CLOCK_SKEW_MAX_MS, Caveat, LogSelection, OriginalAdd, PreparedAdd, apply_option_edits,
+    AddEdits, AddKey, AddRequest, CLOCK_SKEW_MAX_MS, Caveat, LogSelection, OriginalAdd, PreparedAdd, SourceJob,
+    apply_option_edits,
 };
 pub use row_limit::{OmissionLog, RowLimit};
 pub use system::{QueuePolicy, System};

@@ -27,8 +27,8 @@ pub struct AddRequest {
     pub schedule: Option<String>,
     /// The status that the original add had when it was read.
     pub status: Option<Box<crate::status::StatusReport>>,
-    /// When the job was added from which the request was read.
-    pub job_added_at: Option<i64>,
+    /// The job from which the request was read.
+    pub source_job: Option<SourceJob>,
     /// Makes the broker refuse the replay if it has just accepted another exclusive one of the same add.
     pub is_exclusive: bool,
     /// On Redis, when the job becomes ready, whatever `delay` its options have.
@@ -39,6 +39,19 @@ pub struct AddRequest {
     pub is_bullmq: bool,
     /// The [versions](crate::Writer::work_versions) of all the work that the add may delete. `None` sets no condition.
     pub may_delete: Option<Vec<String>>,
+}
+
+/// Identifies a job, whose ID can be reused.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SourceJob {
+    pub id: String,
+    pub added_at: i64,
+}
+
+impl SourceJob {
+    pub(crate) fn of(job: &Job) -> Option<SourceJob> {
+        Some(SourceJob { id: job.id.clone(), added_at: job.added_at? })
+    }
 }
 
 impl AddRequest {
@@ -230,7 +243,7 @@ impl Guarded {
                 original.has_payload = stored.has_payload;
             }
         }
-        original.request.job_added_at = job.added_at;
+        original.request.source_job = SourceJob::of(job);
         Ok(original)
     }
 

@@ -5,7 +5,7 @@ pub use crate::saving::Saved;
 
 use crate::{
     AddRequest, Backend, BoxFuture, Content, Error, ErrorKind, Guarded, Job, JobState, Key, QueueIdentity, QueueName,
-    QueueSystem, Result, format_bytes,
+    QueueSystem, Result, SourceJob, format_bytes,
 };
 use onceover_engine::model::job_spec::Payload;
 use std::sync::Arc;
@@ -344,6 +344,6 @@ impl Guarded {
     /// Returns the add of a copy, without its ties to other jobs. It keeps the job's due time. `now` is the server's time.
     pub fn request_of_copy(&self, copy: &JobCopy, now: i64) -> Result<AddRequest> {
         let request = self.backend.request_of_copy(copy, now)?;
-        Ok(AddRequest { queue: self.queue_of_copy(&copy.job.queue), job_added_at: copy.job.added_at, ..request })
+        Ok(AddRequest { queue: self.queue_of_copy(&copy.job.queue), source_job: SourceJob::of(&copy.job), ..request })
     }
 }
