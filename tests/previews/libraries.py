@@ -177,7 +177,10 @@ class OnRedis:
         if self.package == "bullmq513" and self.redis("EXISTS", f"{self._base(queue)}:{job}:dependencies"):
             self._call("park", queue, id=job)
             return None
-        return self._call("finish", queue, id=job, fails=fails)
+        state = self._call("finish", queue, id=job, fails=fails)
+        # Redis orders the jobs that finish in one millisecond by their IDs, which changes the job that `removeOnComplete: 1` keeps.
+        time.sleep(0.001)
+        return state
 
     def disconnect_worker(self):
         self._call("reconnect", MAIN)
