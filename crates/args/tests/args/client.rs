@@ -216,6 +216,7 @@ fn an_address_that_could_be_a_name_gets_a_hint() {
         ("keys mail.send --stuck", "--queue"),
         ("adds orders", "--queue"),
         ("jobs --queue orders order-42", "--id"),
+        ("replay --queue orders --change 7 order-42", "--removed"),
         ("queues orders", "--queue"),
         ("why --queue q orders order-42", "Omit it"),
         ("mcp orders", "Omit it"),
