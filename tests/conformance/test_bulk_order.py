@@ -69,22 +69,29 @@ def test_retry_of_jobs_from_one_millisecond(t, ids, is_selected):
     same([t.server.take("q") for _ in jobs], jobs)
 
 
-@pytest.mark.parametrize(("server", "front_end"), [pytest.param(*BULL.values, front_end, id=front_end) for front_end in ("cli", "ui")])
+@pytest.mark.parametrize(("server", "front_end"), [pytest.param(*BULL.values, front_end, id=front_end) for front_end in ("cli", "ui", "selected")])
 def test_retry_of_bull_jobs_with_numbers_as_custom_ids(t, front_end):
     jobs = [t.server.take("q") for _ in add_in_one_millisecond(t, IDS["numbers"])]
     for job in jobs:
         t.server.fail("q", job)
         # Redis records only times, and lists the jobs that failed in one millisecond by their IDs.
         time.sleep(0.002)
-    change_all(t, front_end, "retry", "failed")
+    if front_end == "selected":
+        change_selected(t, "retry", jobs[2:] + jobs[:2])
+    else:
+        change_all(t, front_end, "retry", "failed")
     same([t.server.take("q") for _ in jobs], jobs)
 
 
-@pytest.mark.parametrize("server", [ONCEOVER])
+@pytest.mark.parametrize("is_selected", [False, True], ids=["all", "selected"])
+@pytest.mark.parametrize("server", [ONCEOVER, BULL])
 @pytest.mark.parametrize("kind", ["numbers", "mixed"])
-def test_promotion_of_selected_jobs_from_one_millisecond(t, kind):
+def test_promotion_of_jobs_from_one_millisecond(t, kind, is_selected):
     jobs = add_in_one_millisecond(t, IDS[kind], delay=HOUR)
-    change_selected(t, "promote", jobs[2:] + jobs[:2])
+    if is_selected:
+        change_selected(t, "promote", jobs[2:] + jobs[:2])
+    else:
+        change_all(t, "cli", "promote", "delayed")
     same([t.server.take("q") for _ in jobs], jobs)
 
 

@@ -3,7 +3,7 @@
 use crate::budget::time_limit;
 use crate::saved::ListOrder;
 use crate::{Backend, BoxFuture, Guarded, Instant, Job, JobChange, JobState, JobsQuery, System};
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 /// The limits of the search for the positions of selected jobs.
@@ -61,20 +61,20 @@ fn listed_states(change: JobChange, is_on_redis: bool) -> &'static [JobState] {
         JobChange::Remove if is_on_redis => &[JobState::Waiting],
         JobChange::Remove => &[JobState::Waiting, JobState::Prioritized, JobState::Delayed],
         JobChange::Promote => &[JobState::Delayed],
-        JobChange::Retry if !is_on_redis => &[JobState::Failed, JobState::Completed],
-        JobChange::Retry | JobChange::Requeue => &[],
+        JobChange::Retry => &[JobState::Failed, JobState::Completed],
+        JobChange::Requeue => &[],
     }
 }
 
-/// Returns whether a job without a number or an ascending ID was added in the same millisecond as another.
+/// Returns whether a job was added in the same millisecond as another, and neither its number nor its ID is known to order it.
 fn has_unordered_tie(jobs: &[Job], indexes: &[usize]) -> bool {
     let mut counts: HashMap<Option<i64>, usize> = HashMap::new();
     for index in indexes {
         *counts.entry(jobs[*index].added_at).or_default() += 1;
     }
-    let is_unordered =
-        |job: &Job| job.links.add_number.is_none() && !job.has_ascending_id() && counts[&job.added_at] > 1;
-    indexes.iter().any(|index| is_unordered(&jobs[*index]))
+    let has_rank =
+        |job: &Job| job.links.add_number.is_some() || (job.links.has_generated_id.is_some() && job.has_ascending_id());
+    indexes.iter().map(|index| &jobs[*index]).any(|job| counts[&job.added_at] > 1 && !has_rank(job))
 }
 
 impl Guarded {
@@ -98,8 +98,13 @@ impl Guarded {
                         continue;
                     }
                     let mut sorted: Vec<Job> = indexes.iter().map(|index| jobs[*index].clone()).collect();
-                    let query =
-                        JobsQuery { queue: Some(queue), states: vec![state], skip_data: true, ..JobsQuery::default() };
+                    let query = JobsQuery {
+                        queue: Some(queue),
+                        states: vec![state],
+                        skip_data: true,
+                        is_for_change: is_on_redis,
+                        ..JobsQuery::default()
+                    };
                     if !self.sort_as_listed(&mut sorted, query, deadline).await {
                         order = ListOrder::Unknown;
                     }
@@ -115,6 +120,7 @@ impl Guarded {
     /// Returns whether all jobs were found, and puts the others last. An error only ends the search, because it must not block a removal.
     async fn sort_as_listed(&self, jobs: &mut [Job], query: JobsQuery, deadline: Instant) -> bool {
         let mut positions: HashMap<String, usize> = HashMap::new();
+        let mut custom_ids = HashSet::new();
         let mut pages = self.jobs(query);
         while positions.len() < SEARCH_ROWS_MAX
             && Instant::now() < deadline
@@ -122,9 +128,15 @@ impl Guarded {
             && let Ok(Some(page)) = pages.next().await
         {
             for job in page.rows {
+                if job.links.has_generated_id == Some(false) {
+                    custom_ids.insert(job.id.clone());
+                }
                 let position = positions.len();
                 positions.entry(job.id).or_insert(position);
             }
+        }
+        for job in jobs.iter_mut().filter(|job| custom_ids.contains(&job.id)) {
+            job.links.has_generated_id.get_or_insert(false);
         }
         jobs.sort_by_key(|job| positions.get(&job.id).copied().unwrap_or(usize::MAX));
         jobs.iter().all(|job| positions.contains_key(&job.id))
