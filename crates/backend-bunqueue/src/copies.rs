@@ -171,7 +171,7 @@ impl Client {
             tie: links.tie(),
             queued_at: record["runAt"].as_f64().unwrap_or(0.0) as i64,
             // Generated IDs increase.
-            rank: generation.or(record["customId"].is_null().then_some(0)),
+            rank: generation.or((job.links.has_generated_id == Some(true)).then_some(0)),
             version: version(&record),
             ..packed_copy(job, copy_options(fields), data?.map(|data| data[..].into()))?
         }))
