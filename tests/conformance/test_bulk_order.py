@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from conformance.drivers import HOUR
+from conformance.drivers import HOUR, BullMq
 from conformance.test_consequences import BULL, BULLMQ, BUNQUEUE, MATCHING, ONCEOVER, local
 from kit.assertions import same
 
@@ -14,6 +14,8 @@ FRONT_ENDS = [
 ]
 # More than one batch, and in neither alphabetical order nor its reverse.
 NUMBERS = [number * 5 % 12 for number in range(12)]
+# BullMQ 5 refuses a number as a custom ID.
+BULLMQ4 = pytest.param((BullMq, "bullmq4"), id="bullmq4")
 IDS = {"generated": [None] * 5, "numbers": ["30", "9", "41", "7", "100"], "mixed": ["d", None, "b", None, "c"]}
 
 
@@ -69,8 +71,9 @@ def test_retry_of_jobs_from_one_millisecond(t, ids, is_selected):
     same([t.server.take("q") for _ in jobs], jobs)
 
 
-@pytest.mark.parametrize(("server", "front_end"), [pytest.param(*BULL.values, front_end, id=front_end) for front_end in ("cli", "ui", "selected")])
-def test_retry_of_bull_jobs_with_numbers_as_custom_ids(t, front_end):
+@pytest.mark.parametrize("front_end", ["cli", "ui", "selected"])
+@pytest.mark.parametrize("server", [BULL, BULLMQ4])
+def test_retry_of_redis_jobs_with_numbers_as_custom_ids(t, front_end):
     jobs = [t.server.take("q") for _ in add_in_one_millisecond(t, IDS["numbers"])]
     for job in jobs:
         t.server.fail("q", job)
@@ -84,7 +87,7 @@ def test_retry_of_bull_jobs_with_numbers_as_custom_ids(t, front_end):
 
 
 @pytest.mark.parametrize("is_selected", [False, True], ids=["all", "selected"])
-@pytest.mark.parametrize("server", [ONCEOVER, BULL])
+@pytest.mark.parametrize("server", [ONCEOVER, BULL, BULLMQ4])
 @pytest.mark.parametrize("kind", ["numbers", "mixed"])
 def test_promotion_of_jobs_from_one_millisecond(t, kind, is_selected):
     jobs = add_in_one_millisecond(t, IDS[kind], delay=HOUR)

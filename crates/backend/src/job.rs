@@ -315,7 +315,7 @@ pub struct JobsQuery {
     /// The caller needs [`RowLinks::options`].
     pub with_options: bool,
     /// A change selects its jobs from the list, so the backend must detect gaps even if it then downloads large jobs twice.
-    /// A Bull queue then also reports [`RowLinks::has_generated_id`] for delayed and finished jobs.
+    /// A Redis queue then also reports [`RowLinks::has_generated_id`] for delayed and finished jobs.
     pub is_for_change: bool,
     /// Lists the jobs that have been removed instead. Only a broker's add log has them, so no other backend is asked.
     pub removed: bool,

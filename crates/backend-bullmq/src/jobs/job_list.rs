@@ -162,10 +162,9 @@ impl Jobs {
         let skip_data = self.query.skip_data && self.query.search.as_ref().is_none_or(|search| !search.reads_data());
         let mut rows = read(conn, keyspace, &ids, *state, skip_data, self.query.data_bytes_max).await?;
         drop_removed(&mut rows, read_entries(conn, keyspace, name, *order, &self.cursor)).await?;
-        // Bull accepts a number as a custom ID, so only the options show whether the IDs can order a retry or a promotion.
+        // Bull and BullMQ 4 accept a number as a custom ID, so only the options show whether the IDs can order a retry or a promotion.
         let is_sorted = matches!(state, JobState::Delayed | JobState::Failed | JobState::Completed);
-        let needs_order = self.query.is_for_change && is_sorted && flavor::of(conn, keyspace).await? == Flavor::Bull;
-        if self.query.with_options || needs_order {
+        if self.query.with_options || (self.query.is_for_change && is_sorted) {
             crate::layout::listed_options::read(conn, keyspace, &mut rows).await?;
         }
         for job in rows {
