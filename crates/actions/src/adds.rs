@@ -14,7 +14,7 @@ use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::time::Millis;
 use onceover_views::text::decision::{add_result_sentence, predicted_sentences};
 use onceover_views::text::plan::joined;
-use onceover_views::text::status::{older_payload_warning, redundant_replay_note};
+use onceover_views::text::status::{duplicate_replay_warning, older_payload_warning, redundant_replay_note};
 use onceover_views::text::words::{code, exact_duration, visible, visible_sentence};
 use serde::de::IgnoredAny;
 
@@ -209,6 +209,11 @@ const MAY_OVERWRITE_NEWER: &str =
 fn older_warning(plan: &AddJob, status: &StatusReport, is_replay: bool) -> Option<String> {
     if !is_replay || plan.has_new_payload || plan.request.schedule.is_some() {
         return None;
+    }
+    let decision = plan.prediction.decision;
+    let is_deferred = matches!(decision, DecisionCode::NextHeld | DecisionCode::NextUpdated);
+    if decision.outcome() != Outcome::Created && !is_deferred {
+        return status.newer.clone().or_else(|| newer_owner(plan)).as_ref().map(duplicate_replay_warning);
     }
     let warning = match (&status.newer, newer_owner(plan)) {
         (Some(newer), _) => Some(older_payload_warning(newer, plan.prediction.deletes_work_of(newer.job.as_deref()))),

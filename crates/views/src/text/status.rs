@@ -63,6 +63,14 @@ pub fn older_payload_warning(newer: &NewerWork, deletes_work: bool) -> String {
     }
 }
 
+/// Works like [`older_payload_warning`], for a replay that is predicted to create no job.
+pub fn duplicate_replay_warning(newer: &NewerWork) -> String {
+    let job = newer_name(newer);
+    format!(
+        "If the key or ID becomes free before you confirm, this older payload may run after the newer one of {job}."
+    )
+}
+
 /// Says why a replay is not needed, if the same work is done or under way.
 pub fn redundant_replay_note(report: &StatusReport) -> Option<String> {
     let job = job_name(report.job.as_deref(), "a deferred add");
