@@ -179,6 +179,10 @@ def test_a_copy_is_listed_instead_of_a_record_that_cannot_bring_its_job_back(bro
     contains(run("replay", *queue, "large", code=3, **broker.activity_env).stderr, "put --removed before the ID")
     contains(run("replay", *queue, "--add", 2, code=1).stderr, "payload was edited later")
     run("jobs", *queue, "--removed", "--erase", "--yes", **broker.activity_env)
+    for name in ("q", "q@bunqueue", "q@bullmq"):
+        summaries = [entry["summary"] for entry in rows("activity", "--queue", name, **broker.activity_env)]
+        verbs = [summary.split()[0] for summary in summaries if summary.startswith(("Erased", "Removed"))]
+        assert verbs == (["Erased", "Removed"] if name in ("q", f"q@{library}") else [])
     assert broker.rpc({"type": "jobs", "removed": "only", "limit": 10})["total"] == 3
     for job, is_replayable in (("large", False), ("plain", True)):
         assert ("--add" in run("replay", *queue, "--removed", job, code=3, **broker.activity_env).stderr) == is_replayable

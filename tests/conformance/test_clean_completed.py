@@ -6,6 +6,7 @@ import pytest
 from conformance.drivers import Bunqueue
 from conformance.test_consequences import BUNQUEUE, ONCEOVER, ask
 from kit.assertions import contains, same, until
+from kit.prompt import Prompt
 from kit.proxy import Relay
 
 pytestmark = pytest.mark.parametrize("server", [ONCEOVER, BUNQUEUE])
@@ -90,6 +91,8 @@ def test_limit_within_one_millisecond(t, ids):
     same([job for job in gone if f"`{job}`" not in prompt.preview], [])
     same([json.loads(output)[count] for count in ("removed", "skipped")], [len(gone), 3 - len(gone)])
     same(["changed after" in messages, "the preview did not name" in messages], [False, len(gone) < 3])
+    detail = json.loads(Prompt("activity", "--json").finish()[1]).get("detail", "")
+    same(["had changed" in detail, "the preview did not name" in detail], [False, len(gone) < 3])
     t.cli("clean", "--yes")
     same({t.server.state("q", job) for job in jobs}, {None})
 

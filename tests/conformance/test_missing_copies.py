@@ -141,7 +141,8 @@ def test_commands_select_an_older_copy_of_a_reused_id(t):
     contains(run(*in_queue(t, "jobs", "--removed", "--id", "u")).stderr, "The newest copy is selected", older)
     erase = in_queue(t, "jobs", "--removed", "--erase", "--id", "u", "--yes")
     contains(run(*erase, code=3).stderr, f"`{newer}`, `{older}`", "Nothing was erased")
-    contains(run(*erase, "--change", "c0").stderr, "The change has no saved copies", "Erased 0")
+    contains(run(*erase, "--change", "c0", code=3).stderr, "The change has no saved copies", "Erased 0")
+    run(*in_queue(t, "jobs", "--removed", "--erase", "--id", "mistyped", "--yes"), code=3)
     contains(run(*in_queue(t, "replay", "--removed", older, "--yes"), code=3).stderr, "is the ID of a change")
     with Mcp("mcp", t.address) as mcp:
         hint = mcp.call("show_job", queue="q", id="u", change=older)[1].split("`onceoverd ")[1].split("`")[0]

@@ -87,10 +87,17 @@ pub(crate) fn pause_advice(state: JobState, removed: u64, changed: u64) -> &'sta
 pub fn clean_leftovers(cleaned: &Cleaned) -> String {
     let mut text = leftover_note(cleaned.kept, cleaned.skipped - cleaned.unreachable);
     if cleaned.unreachable > 0 && cleaned.error.is_none() {
-        let jobs = plural(cleaned.unreachable, "job");
-        text += &format!(" Skipped {jobs}, because the server could also remove a job that the preview did not name.");
+        text += &format!(" {}", unreachable_note(cleaned.unreachable));
     }
     text
+}
+
+/// Explains [`Cleaned::unreachable`].
+pub fn unreachable_note(jobs: u64) -> String {
+    format!(
+        "Skipped {}, because the server could also remove a job that the preview did not name.",
+        plural(jobs, "job")
+    )
 }
 
 /// Summarizes a cleanup, including the error that stopped it.

@@ -10,6 +10,8 @@ pub struct Tally {
     pub applied: u64,
     /// Items that were refused or had changed.
     pub skipped: u64,
+    /// How many of them were [unreachable](Cleaned::unreachable) instead.
+    pub unreachable: u64,
     /// Why the first of them was refused, unless it had changed.
     pub refusal: Option<String>,
     /// The error that stopped a change. If it is [`ErrorKind::Unconfirmed`], more items may have been changed.
@@ -95,6 +97,7 @@ impl Counted for Option<AddResult> {
 impl Counted for Cleaned {
     fn add_to(&self, tally: &mut Tally) {
         (tally.applied, tally.skipped) = (tally.applied + self.removed, tally.skipped + self.skipped);
+        tally.unreachable += self.unreachable;
         self.error.iter().for_each(|error| tally.fail(error.clone()));
     }
 }

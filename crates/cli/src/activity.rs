@@ -5,7 +5,7 @@ use crate::{FAILURE, note};
 use onceover_actions::saved::text::released_keys;
 use onceover_activity::{ActivityLog, Entry, Location, Outcome, Source};
 use onceover_args::activity::ActivityOptions;
-use onceover_backend::QueueName;
+use onceover_backend::{QueueName, QueueSystem};
 use onceover_connect::{ServerUrl, broker_address};
 use onceover_terminal::{self as terminal, Style, Text};
 use onceover_views::text::plan::joined;
@@ -45,13 +45,14 @@ fn is_match(options: &ActivityOptions, entry: &Entry) -> bool {
     options.queue.as_ref().is_none_or(|queue| is_in_queue(entry, queue)) && options.server.as_ref().is_none_or(is_on)
 }
 
-/// Compares queue names as other commands do: on Redis, a name without a prefix stands for that name under any prefix.
+/// Compares queue names as other commands do: on Redis, a name without a prefix stands for that name under any prefix. On an Onceover
+/// broker, a name without a library stands for that name in every library.
 fn is_in_queue(entry: &Entry, wanted: &str) -> bool {
     let Some(queue) = entry.queue.as_deref() else { return false };
     let is_redis = || ServerUrl::parse(&entry.server.address).is_ok_and(|url| matches!(broker_address(&url), Ok(None)));
     let has_default_prefix = || wanted.split_once(':') == Some((QueueName::DEFAULT_PREFIX, queue));
     let has_same_name = || queue.strip_suffix(wanted).is_some_and(|prefix| prefix.ends_with(':'));
-    queue == wanted || ((has_default_prefix() || has_same_name()) && is_redis())
+    queue == wanted || QueueSystem::selects(wanted, queue) || ((has_default_prefix() || has_same_name()) && is_redis())
 }
 
 fn cells(entry: &Entry) -> [Text; 5] {

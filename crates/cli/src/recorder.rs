@@ -1,6 +1,6 @@
 //! Records the change of one command or MCP tool call in the activity log.
 
-use onceover_actions::queues::clean_change;
+use onceover_actions::queues::{clean_change, unreachable_note};
 use onceover_activity::saved::Archive;
 use onceover_activity::{ActivityLog, Change, Ending, Location, Outcome, Recording, Server, Source, Verb};
 use onceover_args::client::ReplayOf;
@@ -11,6 +11,7 @@ use onceover_broker::common::config::data_file;
 use onceover_broker::signals::{Signals, StopSignal};
 use onceover_connect::ServerUrl;
 use onceover_terminal as terminal;
+use onceover_views::text::plan::joined;
 use std::io;
 use std::sync::{Arc, OnceLock};
 use tokio::sync::mpsc;
@@ -128,6 +129,11 @@ impl Recorder {
         self.recording.start();
     }
 
+    /// Names the queue of a change that does not go through a backend.
+    pub fn resolve_queue(&self, queue: &QueueName) {
+        self.recording.resolve_queue(|_| Some(queue.short()));
+    }
+
     /// Sets the reason for [`Completion::Skipped`]. It must not quote a payload.
     pub fn explain_refusal(&self, reason: &str) {
         self.refusal.get_or_init(|| reason.to_owned());
@@ -176,9 +182,11 @@ fn ending(tally: Tally) -> Ending {
         return Ending { changed: Some(1), ..Ending::of_add(add) };
     }
     let ending = Ending::of_items(tally.applied, tally.error.is_some() || tally.skipped > 0, tally.is_unconfirmed());
-    let Some(error) = tally.error else {
-        let skipped = format!("Skipped {} that had changed since the preview.", tally.skipped);
-        return if tally.skipped > 0 { ending.because(skipped) } else { ending };
+    let Some(error) = tally.error.clone() else {
+        return match explain_skipped(&tally) {
+            Some(reason) => ending.because(reason),
+            None => ending,
+        };
     };
     if error.kind == ErrorKind::ReadOnly && tally.applied == 0 {
         return Ending::new(Outcome::ReadOnly);
@@ -187,6 +195,13 @@ fn ending(tally: Tally) -> Ending {
         is_detail_safe: !matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::Other),
         ..ending.because(error)
     }
+}
+
+fn explain_skipped(tally: &Tally) -> Option<String> {
+    let changed = tally.skipped - tally.unreachable;
+    let changed = (changed > 0).then(|| format!("Skipped {changed} that had changed since the preview."));
+    let unreachable = (tally.unreachable > 0).then(|| unreachable_note(tally.unreachable));
+    joined(changed.into_iter().chain(unreachable))
 }
 
 fn job_verb(change: JobChange) -> Verb {

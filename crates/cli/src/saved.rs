@@ -196,11 +196,19 @@ pub fn erase(
     if jobs > 0 && !args.yes && !is_confirmed("Erase the copies?") {
         return Ok(FAILURE);
     }
-    recorder.inspect(|recorder| recorder.start());
+    if let Some(recorder) = recorder {
+        if let [first, others @ ..] = &selection.queues[..]
+            && others.iter().all(|other| other.name == first.name)
+        {
+            recorder.resolve_queue(&first.name);
+        }
+        recorder.start();
+    }
     let erased = archive.erase(&selection).map_err(storage)?;
     print_result(args.json, &json!({ "erased": erased }));
     note(format!("Erased {}.", plural(erased, "saved job")));
-    Ok(0)
+    let is_named = selection.id.is_some() || selection.change.is_some();
+    Ok(if is_named && erased == 0 { CHANGED } else { 0 })
 }
 
 pub async fn replay_locally(
