@@ -480,28 +480,6 @@ def test_a_reused_id_names_the_queue_of_the_failed_job(t):
     contains(output, "with that ID in `other`", "--queue other")
 
 
-@on("bunqueue")
-@pytest.mark.parametrize("gap_ms", [0, 1])
-def test_a_new_payload_is_not_called_older(t, gap_ms):
-    job = t.server.add_in_state("q", "completed", key="k", replace=True, timestamp=1_000_000)
-    owner = t.server.add("q", key="k", replace=True, timestamp=1_000_000 + gap_ms)
-    assert "older payload" not in run(*in_queue(t, "replay", owner), code=1).stderr
-    contains(run(*in_queue(t, "replay", job), code=1).stderr, "older payload")
-    assert "older payload" not in run(*in_queue(t, "replay", job, "--data", '"new"', "--yes")).stderr
-
-
-@on("bullmq", "bunqueue", "onceover")
-def test_a_duplicate_runs_after_a_newer_job_only_if_its_key_becomes_free(t):
-    job = t.server.add_in_state("q", "completed", key="k")
-    owner = t.server.add("q", {"v": "newer"}, key="k")
-    prompt = Prompt(*in_queue(t, "replay", job))
-    contains(prompt.preview, "will be deduplicated", "becomes free before you confirm, this older payload")
-    assert t.server.take("q") == owner
-    t.server.complete("q", owner)
-    assert prompt.confirm()[0] == 0
-    assert t.server.data("q", t.server.take("q")) != {"v": "newer"}
-
-
 @on("bullmq")
 def test_a_result_counts_the_jobs_that_cannot_come_back(t):
     plain, scheduled = (t.server.add_in_state("q", "failed") for _ in range(2))

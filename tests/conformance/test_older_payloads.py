@@ -1,0 +1,28 @@
+"""The preview of a replay warns if its payload can replace a newer one, or run after it."""
+import pytest
+
+from conformance.test_saved_jobs import in_queue, on, run
+from kit.assertions import contains
+from kit.prompt import Prompt
+
+
+@on("bunqueue")
+@pytest.mark.parametrize("gap_ms", [0, 1])
+def test_a_new_payload_is_not_called_older(t, gap_ms):
+    job = t.server.add_in_state("q", "completed", key="k", replace=True, timestamp=1_000_000)
+    owner = t.server.add("q", key="k", replace=True, timestamp=1_000_000 + gap_ms)
+    assert "older payload" not in run(*in_queue(t, "replay", owner), code=1).stderr
+    contains(run(*in_queue(t, "replay", job), code=1).stderr, "older payload")
+    assert "older payload" not in run(*in_queue(t, "replay", job, "--data", '"new"', "--yes")).stderr
+
+
+@on("bullmq", "bunqueue", "onceover")
+def test_a_duplicate_runs_after_a_newer_job_only_if_its_key_becomes_free(t):
+    job = t.server.add_in_state("q", "completed", key="k")
+    owner = t.server.add("q", {"v": "newer"}, key="k")
+    prompt = Prompt(*in_queue(t, "replay", job))
+    contains(prompt.preview, "will be deduplicated", "becomes free before you confirm, this older payload")
+    assert t.server.take("q") == owner
+    t.server.complete("q", owner)
+    assert prompt.confirm()[0] == 0
+    assert t.server.data("q", t.server.take("q")) != {"v": "newer"}
