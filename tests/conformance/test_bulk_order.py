@@ -6,6 +6,7 @@ import pytest
 
 from conformance.drivers import HOUR, BullMq
 from conformance.test_consequences import BULL, BULLMQ, BUNQUEUE, MATCHING, ONCEOVER, local
+from conformance.test_saved_jobs import in_queue, run, undo
 from kit.assertions import same
 
 FRONT_ENDS = [
@@ -84,6 +85,20 @@ def test_retry_of_redis_jobs_with_numbers_as_custom_ids(t, front_end):
     else:
         change_all(t, front_end, "retry", "failed")
     same([t.server.take("q") for _ in jobs], jobs)
+
+
+@pytest.mark.parametrize("command", [("remove", "--all"), ("clean", "--older-than", "0")], ids=["remove", "clean"])
+@pytest.mark.parametrize("server", [BULLMQ[0], BULL, BUNQUEUE, ONCEOVER])
+def test_failed_jobs_with_custom_ids_come_back_in_order(t, command):
+    jobs = add_in_one_millisecond(t, "dbeac")
+    first_run = []
+    for _ in jobs:
+        first_run.append(t.server.take("q"))
+        t.server.fail("q", first_run[-1])
+        # Redis records only times.
+        time.sleep(0.002)
+    undo(run(*in_queue(t, *command, "--state", "failed", "--yes")).stderr)
+    same([t.server.take("q") for _ in jobs], first_run)
 
 
 @pytest.mark.parametrize("is_selected", [False, True], ids=["all", "selected"])

@@ -266,6 +266,8 @@ fn replay_order(copy: &JobCopy, order: ListOrder, sequence: i64) -> (i64, i64) {
             (0, if is_reversed { -sequence } else { sequence })
         }
         (JobState::Waiting, _) if copy.is_lifo => (copy.queued_at, copy.rank.unwrap_or(-sequence)),
+        // A removal lists failed jobs newest first, and a cleanup oldest first.
+        (JobState::Failed, _) => (copy.queued_at, copy.rank.or(copy.job.started_at).unwrap_or(sequence)),
         _ => (copy.queued_at, copy.rank.unwrap_or(sequence)),
     }
 }
