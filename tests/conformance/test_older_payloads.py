@@ -18,11 +18,13 @@ def test_a_new_payload_is_not_called_older(t, gap_ms):
 
 @on("bullmq", "bunqueue", "onceover")
 def test_a_duplicate_runs_after_a_newer_job_only_if_its_key_becomes_free(t):
-    job = t.server.add_in_state("q", "completed", key="k")
+    job = t.server.add_in_state("q", "completed", data={"v": "older"}, key="k")
     owner = t.server.add("q", {"v": "newer"}, key="k")
+    assert "older payload" not in run(*in_queue(t, "replay", owner), code=1).stderr
+    run(*in_queue(t, "replay", job, "--yes"), code=3)
     prompt = Prompt(*in_queue(t, "replay", job))
     contains(prompt.preview, "will be deduplicated", "becomes free before you confirm, this older payload")
     assert t.server.take("q") == owner
     t.server.complete("q", owner)
     assert prompt.confirm()[0] == 0
-    assert t.server.data("q", t.server.take("q")) != {"v": "newer"}
+    assert t.server.data("q", t.server.take("q")) == {"v": "older"}

@@ -210,9 +210,7 @@ fn older_warning(plan: &AddJob, status: &StatusReport, is_replay: bool) -> Optio
     if !is_replay || plan.has_new_payload || plan.request.schedule.is_some() {
         return None;
     }
-    let decision = plan.prediction.decision;
-    let is_deferred = matches!(decision, DecisionCode::NextHeld | DecisionCode::NextUpdated);
-    if decision.outcome() != Outcome::Created && !is_deferred {
+    if !plan.prediction.decision.creates_work() {
         return status.newer.clone().or_else(|| newer_owner(plan)).as_ref().map(duplicate_replay_warning);
     }
     let warning = match (&status.newer, newer_owner(plan)) {

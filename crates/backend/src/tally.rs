@@ -10,10 +10,10 @@ pub struct Tally {
     pub applied: u64,
     /// Items that were refused or had changed.
     pub skipped: u64,
-    /// How many of them were [unreachable](Cleaned::unreachable) instead.
-    pub unreachable: u64,
     /// Why the first of them was refused, unless it had changed.
     pub refusal: Option<String>,
+    /// The part of `skipped` that was [unreachable](Cleaned::unreachable).
+    pub unreachable: u64,
     /// The error that stopped a change. If it is [`ErrorKind::Unconfirmed`], more items may have been changed.
     pub error: Option<Error>,
     pub add: Option<AddResult>,

@@ -14,7 +14,6 @@ use onceover_backend::{
     AddEdits, AddJob, AddRequest, Backend, BoxFuture, Decision, Error, ErrorKind, Guarded, Job, JobState, QueueName,
     Result, System,
 };
-use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::decision::predicted_sentences;
 use onceover_views::text::status::redundant_flow_note;
@@ -125,11 +124,6 @@ impl QueueFacts {
 /// Links a request to its original add, so that a recovery does not send that one too.
 fn linked(request: AddRequest, seq: Option<u64>) -> AddRequest {
     AddRequest { seq, status: seq.map(|_| Box::default()), ..request }
-}
-
-fn creates_work(plan: &AddJob) -> bool {
-    let decision = plan.prediction.decision;
-    decision.outcome() == Outcome::Created || matches!(decision, DecisionCode::NextHeld | DecisionCode::NextUpdated)
 }
 
 /// Returns whether an error concerns only one add.
@@ -326,7 +320,7 @@ impl BringBack {
             self.skipped.add(later, saved, format!("A later {later} of this change has the same key. {OLDER_PAYLOAD}"));
             return Ok(false);
         }
-        if !creates_work(plan) {
+        if !plan.prediction.decision.creates_work() {
             self.skipped.add("duplicate", saved, format!("{} {STILL_HELD}", predicted_sentences(&plan.prediction)));
             return Ok(false);
         }
@@ -460,7 +454,9 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
     };
     let plan = backend.prepare_step(backend.plan_request(&request, &AddEdits::default())).await;
     let plan = plan.map_err(|error| skip_if_invalid(error.into()))?;
-    if !creates_work(&plan) || plan.prediction.loss_versions().iter().any(|loss| !step.losses.contains(loss)) {
+    if !plan.prediction.decision.creates_work()
+        || plan.prediction.loss_versions().iter().any(|loss| !step.losses.contains(loss))
+    {
         return Err(refused("Another job took the key or ID after the preview."));
     }
     if step.is_outdated || !copies.archive.claim(step.number, step.replays).map_err(storage)? {

@@ -140,7 +140,7 @@ pub async fn dry_run(source: &dyn DetailSource, add: &NewAdd) -> Result<DryRun, 
     let owner = held.owner.as_ref().map(|owner| owner.id.clone());
     if decision == DecisionCode::Replaced {
         view.replaces = owner;
-    } else if !creates_job && !matches!(decision, DecisionCode::NextHeld | DecisionCode::NextUpdated) {
+    } else if !decision.creates_work() {
         view.is_safe_to_unblock = held.is_safe_to_free();
         if held.kind == KeyKind::JobId {
             view.blocking_job = Some(source.job_id(&held.queue, &held.key));

@@ -336,6 +336,11 @@ impl DecisionCode {
             | DecisionCode::RejectedStorage => Outcome::Rejected,
         }
     }
+
+    /// Returns whether the add's own payload is accepted, as a job or as a deferred add.
+    pub fn creates_work(self) -> bool {
+        self.outcome() == Outcome::Created || matches!(self, DecisionCode::NextHeld | DecisionCode::NextUpdated)
+    }
 }
 
 /// The deduplication strategy of an add. `replace` takes precedence over `extend`, and `extend` requires a TTL greater than 0.
