@@ -81,6 +81,7 @@ pub(crate) fn links(record: &Value) -> JobLinks {
         is_in_flow: !record["parentId"].is_null() || has_items("childrenIds") || has_items("dependsOn"),
         is_scheduled: !record["repeat"].is_null(),
         delay_ms: original_delay(record).unwrap_or(0),
+        has_generated_id: None,
         unsupported: unknown_delay.into_iter().collect(),
         is_locked: false,
         is_awaited: false,

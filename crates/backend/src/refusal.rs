@@ -41,6 +41,8 @@ pub struct JobLinks {
     pub is_in_group: bool,
     /// The delay of the job's add. It is reliable only if a replay is the only action requested.
     pub delay_ms: u64,
+    /// Supplies [`RowLinks::has_generated_id`](crate::RowLinks::has_generated_id) on Redis, if a replay is the only action requested.
+    pub has_generated_id: Option<bool>,
     /// What a removal or a retry would do to other work.
     pub consequences: Vec<Consequence>,
     /// The queue and ID of each failed child or dependency whose result the job needs. A removed one may have the job's own queue.
@@ -67,6 +69,7 @@ impl JobLinks {
             is_next_run: false,
             is_in_group: false,
             delay_ms: 0,
+            has_generated_id: None,
             consequences: Vec::new(),
             failed_children: Vec::new(),
             unsupported: Vec::new(),

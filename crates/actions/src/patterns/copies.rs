@@ -3,7 +3,6 @@
 use crate::patterns::ids;
 use onceover_backend::budget::{BATCH_SIZE, TWIN_SEARCH_BYTES, TWIN_SEARCH_JOBS, TWIN_SEARCH_TIME};
 use onceover_backend::incidental::Essence;
-use onceover_backend::scripted::is_uuid;
 use onceover_backend::{Backend, Instant, Job, JobAction, JobOrigin, JobState, JobsQuery, Result};
 use onceover_views::text::content::incomplete_note;
 use onceover_views::text::words::{count, plural};
@@ -71,16 +70,19 @@ impl Groups {
         };
         let added_at = job.added_at.unwrap_or(0);
         let essence = Essence::of(text, Some(added_at));
-        // A worker may take its task from the ID or the key. A plain number or UUID is usually a generated ID.
-        let is_generated = is_uuid(&job.id) || job.id.parse::<u64>().is_ok();
-        let names = [(!is_generated).then_some(&job.id), job.key.as_ref()];
-        let tasks = names.map(|name| name.filter(|name| !ids::has_add_time(name, added_at)));
+        let tasks = tasks(&job);
         let payload = essence.as_ref().map(|essence| &essence.rest).ok_or(text);
         let identity = self.hashers.each_ref().map(|hasher| hasher.hash_one((&job.name, payload, &tasks)));
         let removed = essence.iter().flat_map(|essence| &essence.removed);
         let incidental = removed.map(|(path, value)| (path.clone(), self.hashers[0].hash_one(value))).collect();
         self.jobs.entry(identity).or_default().push(Candidate { job: job.truncated(EXCERPT_BYTES), incidental });
     }
+}
+
+/// Returns the job's ID and key, if a worker may take its task from them.
+fn tasks(job: &Job) -> [Option<&String>; 2] {
+    let names = [(!ids::is_arbitrary(job)).then_some(&job.id), job.key.as_ref()];
+    names.map(|name| name.filter(|name| !ids::has_add_time(name, job.added_at.unwrap_or(0))))
 }
 
 /// Searches a queue. `visit` sees every queued job that is read.
@@ -144,6 +146,7 @@ async fn read_origins(backend: &dyn Backend, groups: &mut [Vec<Candidate>], dead
         for (job, links) in batch.iter_mut().zip(backend.job_links(&jobs, &[JobAction::Replay]).await?) {
             let is_independent = !(links.is_in_flow || links.is_scheduled || links.is_in_group);
             job.links.origin = Some(JobOrigin { is_independent, delay_ms: links.delay_ms });
+            job.links.has_generated_id = job.links.has_generated_id.or(links.has_generated_id);
         }
     }
     Ok(true)
@@ -155,6 +158,10 @@ fn split(group: Vec<Candidate>, now: i64) -> Vec<CopySet> {
     for candidate in group {
         let job = &candidate.job;
         let Some(origin) = job.links.origin.filter(|origin| origin.is_independent) else { continue };
+        // On Redis, a number can turn out to be a custom ID after the jobs were grouped.
+        if let [Some(_), _] = tasks(job) {
+            continue;
+        }
         let time =
             if job.state != JobState::Delayed || job.attempts > Some(0) || job.runs_at.is_some_and(|at| at <= now) {
                 (None, origin.delay_ms)

@@ -1,5 +1,6 @@
 //! Reads what a key or job ID is made of.
 
+use onceover_backend::Job;
 use onceover_backend::scripted::is_uuid;
 use std::collections::BTreeMap;
 
@@ -68,6 +69,11 @@ pub fn group<T>(items: impl IntoIterator<Item = T>, pattern: impl Fn(&T) -> Stri
         return BTreeMap::from([(ANY.to_owned(), groups.into_values().flatten().collect())]);
     }
     groups
+}
+
+/// Returns whether a job's ID says nothing about its task, because it is a UUID or a number that is not known to be custom.
+pub fn is_arbitrary(job: &Job) -> bool {
+    is_uuid(&job.id) || (job.id.parse::<u64>().is_ok() && job.links.has_generated_id != Some(false))
 }
 
 fn numbers(text: &str) -> impl Iterator<Item = &str> {

@@ -23,7 +23,6 @@ use copies::Limits;
 use edits::LateEdits;
 use onceover_backend::budget::BATCH_SIZE;
 use onceover_backend::runs::{EVIDENCE_MS, EndedRun, RunHistory};
-use onceover_backend::scripted::is_uuid;
 use onceover_backend::{Add, Backend, BoxFuture, Job, JobState, JobsQuery, Queue, Result, Schedule};
 use onceover_views::rows::finding::{Code, Finding, NextStep, Span};
 use onceover_views::text::words::{code, plural};
@@ -177,8 +176,7 @@ impl Patterns {
             return Ok(Vec::new());
         };
         if !has_adds && queue.count(JobState::Active) + queue.count(JobState::Completed) > 0 {
-            self.found.has_unrecorded_ids =
-                self.sample_started_jobs(backend, &name, now).await? && queue.name.prefix.is_some();
+            self.found.has_unrecorded_ids = self.sample_started_jobs(backend, queue, now).await?;
         }
         if !has_queued {
             return Ok(Vec::new());
@@ -213,11 +211,17 @@ impl Patterns {
         Ok(())
     }
 
-    /// Stands in for the adds on a server that has no record of them. Returns whether a completed job has a custom ID.
-    async fn sample_started_jobs(&mut self, backend: &dyn Backend, queue: &str, now: i64) -> Result<bool> {
-        let states = vec![JobState::Active, JobState::Completed];
-        let mut pages =
-            backend.jobs(JobsQuery { queue: Some(queue.to_owned()), states, skip_data: true, ..JobsQuery::default() });
+    /// Stands in for the adds on a server that has no record of them. Returns whether a completed job holds a custom ID.
+    async fn sample_started_jobs(&mut self, backend: &dyn Backend, queue: &Queue, now: i64) -> Result<bool> {
+        // Only Redis keeps the ID of a completed job in use.
+        let is_on_redis = queue.name.prefix.is_some();
+        let mut pages = backend.jobs(JobsQuery {
+            queue: Some(queue.name.to_string()),
+            states: vec![JobState::Active, JobState::Completed],
+            skip_data: true,
+            with_options: is_on_redis,
+            ..JobsQuery::default()
+        });
         let mut read = 0;
         let mut has_custom_id = false;
         while read < BATCH_SIZE
@@ -228,11 +232,11 @@ impl Patterns {
                 page.rows.iter().filter(|job| job.finished_at.is_none_or(|at| now.saturating_sub(at) <= EVIDENCE_MS))
             {
                 self.record_job(job, now);
-                let is_generated = is_uuid(&job.id) || job.id.parse::<u64>().is_ok() || job.id.starts_with("repeat:");
+                let is_generated = ids::is_arbitrary(job) || job.id.starts_with("repeat:");
                 has_custom_id |= job.state == JobState::Completed && !is_generated;
             }
         }
-        Ok(has_custom_id)
+        Ok(has_custom_id && is_on_redis)
     }
 
     fn far_jobs(&self) -> Option<Finding> {

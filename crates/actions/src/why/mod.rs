@@ -208,9 +208,10 @@ impl Facts {
             .flatten()
             .any(|add| add.decision == Decision::ExistingJobId || add.requested_id.as_ref() == Some(&self.text))
             || self.job_id.as_ref().and_then(|id| id.duplicates).is_some_and(|duplicates| duplicates.count > 0);
-        let is_generated = self.text.bytes().all(|byte| byte.is_ascii_digit());
-        let rejection = self.system.job_id_rejection(&self.text);
-        if let Some(reason) = rejection.filter(|_| if is_generated { !has_blocked } else { self.job_id.is_none() }) {
+        let is_custom = self.job_id.as_ref().is_some_and(|id| !id.is_generated_id);
+        let is_number = self.text.bytes().all(|byte| byte.is_ascii_digit());
+        let is_in_use = is_custom || (is_number && has_blocked);
+        if let Some(reason) = self.system.job_id_rejection(&self.text).filter(|_| !is_in_use) {
             return Some(format!(
                 "Do not use it as `jobId`: {system} for Node.js rejects the add, because the ID {reason}."
             ));

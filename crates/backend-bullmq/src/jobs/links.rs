@@ -4,6 +4,7 @@ use crate::jobs::bull_links;
 use crate::jobs::parents::{self, Parent, is_unfinished};
 use crate::keys::libraries::Version;
 use crate::layout::fields::{self, Selection};
+use crate::layout::job_id;
 use crate::layout::{flavor, job_key, ties};
 use crate::transport::budget::BATCH_SIZE;
 use crate::transport::connection::Connection;
@@ -122,7 +123,7 @@ async fn read_for_actions(
     }
     // The options can be large, and a list of the actions that a job allows does not need them.
     if actions == [JobAction::Replay] {
-        read_delays(conn, keyspace, jobs, &mut links).await?;
+        read_add_options(conn, keyspace, jobs, &mut links).await?;
     }
     if actions == [JobAction::Change(JobChange::Promote)] {
         read_replaceable(conn, keyspace, jobs, &mut links).await?;
@@ -153,8 +154,8 @@ fn stall_consequence(job: &Job, stalls: Option<String>) -> Option<Consequence> {
         .then_some(Consequence::MayHaveSucceeded)
 }
 
-/// Reads the delays that the jobs were added with.
-async fn read_delays(
+/// Reads the delays that the jobs were added with, and whether their IDs were generated.
+async fn read_add_options(
     conn: &Connection,
     keyspace: &Keyspace,
     jobs: &[Job],
@@ -162,10 +163,11 @@ async fn read_delays(
 ) -> Result<(), Error> {
     let hashes: Vec<String> = jobs.iter().map(|job| keyspace.key(&job.id)).collect();
     let records = fields::read(conn, &hashes, Selection { values: &["opts"], ..Selection::default() }).await?;
-    for ((links, mut record), hash) in links.iter_mut().zip(records).zip(&hashes) {
+    for (((job, links), mut record), hash) in jobs.iter().zip(links).zip(records).zip(&hashes) {
         record.load(conn, hash, "opts", "the job's options").await?;
         let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
         links.delay_ms = loose_number(&options["delay"]).unwrap_or(0.0) as u64;
+        links.has_generated_id = job_id::is_from_counter(&job.id, &record);
     }
     Ok(())
 }

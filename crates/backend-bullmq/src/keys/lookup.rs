@@ -2,9 +2,9 @@
 
 use crate::keys::duplicates::History;
 use crate::keys::owners::{self, KeyRef};
-use crate::keys::stored_ids::has_generated_id;
 use crate::keys::{blockers, refresh, renewals};
 use crate::layout::fields::{self, Selection};
+use crate::layout::job_id;
 use crate::layout::waiting::WaitingJobs;
 use crate::queues::queue_list;
 use crate::transport::connection::Connection;
@@ -30,10 +30,10 @@ pub async fn find(servers: &Servers, queue: &str, kind: KeyKind, name: &str) -> 
     };
     let Some(mut key) = found else { return Ok(None) };
     blockers::find_thoroughly(&conn, std::slice::from_mut(&mut key)).await?;
-    if kind == KeyKind::JobId && is_uuid(name) {
+    if kind == KeyKind::JobId && (is_uuid(name) || job_id::counter_value(name).is_some()) {
         let jobs =
             fields::read(&conn, &[keyspace.key(name)], Selection { values: &["opts"], ..Selection::default() }).await?;
-        key.is_generated_id = jobs.iter().any(has_generated_id);
+        key.is_generated_id = jobs.first().and_then(job_id::is_generated) == Some(true);
     }
     read_advice_options(&conn, &mut key).await?;
     if matches!(key.verdict(), Verdict::Held | Verdict::LeftOver) && !key.is_stuck() {

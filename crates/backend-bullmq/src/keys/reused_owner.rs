@@ -41,7 +41,7 @@ impl ReuseCheck {
         if adds.created_at.get(&owner.id).is_some_and(|at| *at >= planned.read_at) {
             return Ok(false);
         }
-        // BullMQ generates integer IDs, and rejects them as custom IDs.
+        // The owner's options are gone. BullMQ for Node.js rejects a number as a custom ID in every version that has keys.
         let is_generated = owner.id.parse::<u64>().is_ok();
         let is_complete = adds.oldest_at.is_some_and(|at| at < planned.read_at);
         Ok(adds.duplicated.contains(&owner.id) && (is_complete || is_generated))

@@ -2,10 +2,10 @@
 
 use crate::keys::{blockers, owners};
 use crate::layout::fields::{self, Record, Selection};
-use crate::layout::flavor;
 use crate::layout::scan::PAUSE;
 use crate::layout::state::job_version;
 use crate::layout::waiting::WaitingJobs;
+use crate::layout::{flavor, job_id};
 use crate::transport::budget::BATCH_SIZE;
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::{Flavor, Keyspace, is_scheduled};
@@ -40,6 +40,8 @@ pub struct StoredIds {
     page_size: usize,
     listed: RowLimit,
     ambiguous: RowLimit,
+    /// Whether any number can be a custom ID.
+    checks_numbers: bool,
     pub is_at_end: bool,
 }
 
@@ -67,6 +69,7 @@ pub async fn open(
         page_size: PAGE_MIN,
         listed: scope.limit(log, queue.queue(), state, LISTED_MAX),
         ambiguous: scope.limit(log, queue.queue(), state, AMBIGUOUS_MAX),
+        checks_numbers: false,
         is_at_end: false,
     };
     Ok(sets().zip(responses).filter(|(_, exists)| number(exists) == Some(1)).map(|(set, _)| cursor(set)).collect())
@@ -112,14 +115,18 @@ impl StoredIds {
         Ok(entries)
     }
 
-    /// Drops the IDs that the library has generated. Bull accepts a number as a custom ID, and BullMQ gives the jobs of a flow UUIDs.
+    /// Drops the IDs that the library has generated: numbers, and the UUIDs that BullMQ gives the jobs of a flow.
     async fn keep_custom(&mut self, conn: &Connection, mut entries: Vec<Entry>) -> Result<Vec<Entry>, Error> {
         let is_bull = flavor::of(conn, &self.keyspace).await? == Flavor::Bull;
-        entries.retain(|(_, id)| !is_scheduled(id) && (is_bull || generated_number(id).is_none()));
-
-        let counter =
-            if is_bull { number(&conn.query_one(cmd("GET").arg(self.keyspace.key("id"))).await?) } else { None };
-        let is_ambiguous = |(_, id): &Entry| match generated_number(id) {
+        entries.retain(|(_, id)| !is_scheduled(id));
+        self.checks_numbers = self.checks_numbers || is_bull || self.has_custom_number(conn, &entries).await?;
+        let mut counter = None;
+        if self.checks_numbers {
+            counter = number(&conn.query_one(cmd("GET").arg(self.keyspace.key("id"))).await?);
+        } else {
+            entries.retain(|(_, id)| job_id::counter_value(id).is_none());
+        }
+        let is_ambiguous = |(_, id): &Entry| match job_id::counter_value(id) {
             Some(id) => Some(id) <= counter,
             None => !is_bull && is_uuid(id),
         };
@@ -127,9 +134,17 @@ impl StoredIds {
         self.ambiguous.apply(&mut ambiguous);
 
         let records = self.read_jobs(conn, &ambiguous, &["opts"]).await?;
-        let confirmed = ambiguous.into_iter().zip(records).filter(|(_, job)| !has_generated_id(job));
+        let confirmed = ambiguous.into_iter().zip(records).filter(|(_, job)| job_id::is_generated(job) != Some(true));
         custom.extend(confirmed.map(|(entry, _)| entry));
         Ok(custom)
+    }
+
+    /// Samples only the greatest number, because most BullMQ queues have no custom ones, and can have many failed jobs.
+    async fn has_custom_number(&self, conn: &Connection, entries: &[Entry]) -> Result<bool, Error> {
+        let numbers = entries.iter().filter(|(_, id)| job_id::counter_value(id).is_some());
+        let Some(greatest) = numbers.max_by_key(|(_, id)| job_id::counter_value(id)) else { return Ok(false) };
+        let jobs = self.read_jobs(conn, std::slice::from_ref(greatest), &["opts"]).await?;
+        Ok(jobs.first().and_then(job_id::is_generated) == Some(false))
     }
 
     /// Returns rows for the jobs that still have the finish time of their entry, and the IDs that need a full read.
@@ -170,16 +185,4 @@ impl StoredIds {
         }
         Ok(records)
     }
-}
-
-/// Returns whether a job's options show that its add chose no ID.
-pub fn has_generated_id(job: &Record) -> bool {
-    job.text("opts")
-        .and_then(|options| options.parse::<serde_json::Value>().ok())
-        .is_some_and(|options| options["jobId"].is_null())
-}
-
-/// Parses an ID that a queue's counter could have produced.
-fn generated_number(id: &str) -> Option<i64> {
-    id.parse().ok().filter(|_| !id.starts_with(['0', '+', '-']))
 }

@@ -1,6 +1,7 @@
 //! Summarizes the options of listed jobs.
 
 use crate::layout::fields::{self, Record, Selection};
+use crate::layout::job_id;
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::Keyspace;
 use onceover_backend::{Error, Job, ListedOptions};
@@ -18,9 +19,7 @@ pub async fn read(conn: &Connection, keyspace: &Keyspace, jobs: &mut [Job]) -> R
         let Some(options) = record.text("opts").and_then(|text| serde_json::from_str::<Options>(text).ok()) else {
             continue;
         };
-        // A flow or a schedule chooses an ID without setting the option.
-        job.links.has_generated_id =
-            Some(options.get("jobId").is_none_or(Value::is_null) && job.id.parse::<u64>().is_ok());
+        job.links.has_generated_id = job_id::is_from_counter(&job.id, &record);
         job.links.options = summarize(options, &record);
     }
     Ok(())

@@ -6,6 +6,7 @@ pub mod fields;
 pub mod flavor;
 pub mod forbidden;
 pub mod job_hash;
+pub mod job_id;
 pub mod job_key;
 pub mod listed_options;
 pub mod locks;

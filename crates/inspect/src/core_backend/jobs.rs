@@ -121,6 +121,7 @@ pub fn links(core: &CoreView<'_>, job: &Job) -> JobLinks {
         is_next_run: false,
         is_in_group: false,
         delay_ms: job.spec.delay.0.unsigned_abs(),
+        has_generated_id: None,
         unsupported: Vec::new(),
     }
 }
