@@ -171,7 +171,7 @@ impl Warnings {
         // The status and the age of the original add say nothing about a new payload.
         let status =
             if plan.has_new_payload { StatusReport::default() } else { original_status(backend, plan).await? };
-        let older = older_warning(plan, &status, is_replay);
+        let older = if is_replay { older_warning(backend, plan, &status).await } else { None };
         let redundant = redundant_replay_note(&status).filter(|_| decision.outcome() == Outcome::Created);
         let mut warnings =
             Warnings { losses, rounding: rounding_warning(backend, plan), older, redundant, twin: None, note: None };
@@ -206,14 +206,22 @@ fn rounding_warning(backend: &Guarded, plan: &AddJob) -> Option<String> {
 const MAY_OVERWRITE_NEWER: &str =
     "The current deferred add may have been sent later, so this may replace a newer payload with an older payload.";
 
-fn older_warning(plan: &AddJob, status: &StatusReport, is_replay: bool) -> Option<String> {
-    if !is_replay || plan.has_new_payload || plan.request.schedule.is_some() {
+async fn older_warning(backend: &Guarded, plan: &AddJob, status: &StatusReport) -> Option<String> {
+    if plan.has_new_payload || plan.request.schedule.is_some() {
         return None;
     }
-    if !plan.prediction.decision.creates_work() {
-        return status.newer.clone().or_else(|| newer_owner(plan)).as_ref().map(duplicate_replay_warning);
+    let mut logged = status.newer.clone();
+    let mut owner = newer_owner(plan);
+    if (logged.is_some() || owner.is_some())
+        && let Some(id) = owner_with_same_work(backend, plan).await
+    {
+        logged.take_if(|newer| newer.job.as_ref() == Some(&id));
+        owner = None;
     }
-    let warning = match (&status.newer, newer_owner(plan)) {
+    if !plan.prediction.decision.creates_work() {
+        return logged.or(owner).as_ref().map(duplicate_replay_warning);
+    }
+    let warning = match (&logged, owner) {
         (Some(newer), _) => Some(older_payload_warning(newer, plan.prediction.deletes_work_of(newer.job.as_deref()))),
         // That job may itself have been brought back, with an earlier payload.
         (None, Some(NewerWork { job: Some(job), .. })) if plan.prediction.deletes_work_of(Some(&job)) => Some(format!(
@@ -227,6 +235,17 @@ fn older_warning(plan: &AddJob, status: &StatusReport, is_replay: bool) -> Optio
     let is_deferred_itself = status.status == AddStatus::Pending && status.job.is_none();
     let may_overwrite_newer = plan.prediction.deletes_work_of(None) && !names_deferred_add && !is_deferred_itself;
     joined(warning.into_iter().chain(may_overwrite_newer.then(|| MAY_OVERWRITE_NEWER.to_owned())))
+}
+
+/// Returns the job that holds a replay's key or ID, if it is known to have the replay's name and payload.
+async fn owner_with_same_work(backend: &Guarded, plan: &AddJob) -> Option<String> {
+    let held = plan.prediction.held.as_ref()?;
+    let job = backend.job(&held.queue.to_string(), &held.owner.as_ref()?.id).await.ok()??.job;
+    let request = &plan.request.job;
+    // The newest payload is then that of the deferred add.
+    let is_same =
+        !held.has_deferred_add && job.name == request.name && job.data.is_same_json(&request.data.as_str().into());
+    is_same.then_some(job.id)
 }
 
 const EXPIRES_AT_ONCE: &str = "The job's `ttl` counts from its `timestamp` and has expired, so the server will delete the job instead of \
