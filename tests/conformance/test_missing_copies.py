@@ -143,6 +143,7 @@ def test_commands_select_an_older_copy_of_a_reused_id(t):
     contains(run(*erase, code=3).stderr, f"`{newer}`, `{older}`", "Nothing was erased")
     contains(run(*erase, "--change", "c0", code=3).stderr, "The change has no saved copies", "Erased 0")
     run(*in_queue(t, "jobs", "--removed", "--erase", "--id", "mistyped", "--yes"), code=3)
+    contains(run("jobs", t.address, "--queue", "mistyped", "--removed", "--erase", "--yes", code=3).stderr, "Others do, such as `q`")
     contains(run(*in_queue(t, "replay", "--removed", older, "--yes"), code=3).stderr, "is the ID of a change")
     with Mcp("mcp", t.address) as mcp:
         hint = mcp.call("show_job", queue="q", id="u", change=older)[1].split("`onceoverd ")[1].split("`")[0]

@@ -178,6 +178,7 @@ pub fn erase(
     let selection = Selection { id: args.id, change: args.change, ..saved::select(archive, args.queue.as_deref())? };
     let Erasure { selection, jobs, note: remaining, is_ambiguous, is_unverified, warning } =
         Erasure::plan(archive, selection)?;
+    let is_named = args.queue.is_some() || selection.id.is_some() || selection.change.is_some();
     let queue = args.queue.map(|queue| format!("{} on ", visible(&queue))).unwrap_or_default();
     note(format!("{} from {queue}{} will be erased from this computer.", plural(jobs, "saved job"), server.title()));
     remaining.iter().for_each(note);
@@ -207,7 +208,6 @@ pub fn erase(
     let erased = archive.erase(&selection).map_err(storage)?;
     print_result(args.json, &json!({ "erased": erased }));
     note(format!("Erased {}.", plural(erased, "saved job")));
-    let is_named = selection.id.is_some() || selection.change.is_some();
     Ok(if is_named && erased == 0 { CHANGED } else { 0 })
 }
 

@@ -1,6 +1,7 @@
 //! Decides which copies an erasure may delete.
 
-use super::{explain_missing, storage, text};
+use super::missing::{explain_missing, suggest_other_queues};
+use super::{storage, text};
 use onceover_activity::saved::{Archive, Selection};
 use onceover_backend::Result;
 use onceover_views::text::plan::joined;
@@ -53,6 +54,8 @@ impl Erasure {
         let mut note = describe_remaining(jobs, archive.count_brought_back(&selection).map_err(storage)?);
         if selection.change.is_some() || selection.id.is_some() {
             note = note.or(explain_missing(archive, &selection)?);
+        } else if jobs == 0 && warnings.is_empty() {
+            note = suggest_other_queues(archive)?;
         }
         let reused = text::reused_id(archive, &selection)?;
         let is_ambiguous = reused.is_some();

@@ -47,6 +47,21 @@ pub fn explain_missing(archive: &Archive, selection: &Selection) -> Result<Optio
     Ok(Some(text.to_owned()))
 }
 
+/// Names this server's queues that have copies, for a queue name that selects none.
+pub fn suggest_other_queues(archive: &Archive) -> Result<Option<String>> {
+    let mut names = Vec::new();
+    for queue in archive.queues().map_err(storage)? {
+        let name = code(&queue.name.short());
+        if names.len() < SAMPLE_ROWS
+            && !names.contains(&name)
+            && archive.count(&Selection { queues: vec![queue], ..Selection::default() }).map_err(storage)? > 0
+        {
+            names.push(name);
+        }
+    }
+    Ok((!names.is_empty()).then(|| format!("This queue has no saved copies. Others do, such as {}.", names.join(", "))))
+}
+
 /// Names other addresses that have copies, if this server has none and could have moved from there.
 pub fn suggest_other_address(archive: &Archive, queue: Option<&str>) -> Result<Option<String>> {
     if archive.count(&select(archive, queue)?).map_err(storage)? > 0 {
