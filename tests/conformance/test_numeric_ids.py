@@ -1,12 +1,15 @@
 """A custom job ID is diagnosed like any other if it is a number, and a generated ID is never taken for a custom one."""
+import time
+
 import pytest
 
+from attach.follower import Follower, wait_until_followed
 from conformance.driver_bull import Bull
-from conformance.drivers import BullMq, Bunqueue, Onceover
+from conformance.drivers import HOUR, BullMq, Bunqueue, Onceover
 from conformance.session import Session
 from conformance.test_redis_port import BullMqOnOnceover
 from conformance.test_saved_jobs import in_queue, rows, run
-from kit.assertions import same, until
+from kit.assertions import contains, same, until
 
 BULL = pytest.param((Bull, "bull4"), id="bull4")
 # Later versions for Node.js reject a number.
@@ -69,3 +72,55 @@ def test_a_broker_finds_a_blocked_add_after_the_events_are_trimmed(t):
     t.server.discard_add_history("q")
     same([row["code"] for row in rows(*in_queue(t, "check"), code=3) if "code" in row], ["stuck-job-id"])
     until("the UI counts the ID", lambda: ui.rpc("keys")["counts"]["stuck"] == 1)
+
+
+@pytest.mark.parametrize(("ids", "is_removed", "has_version"), [
+    pytest.param(["500", "510", "520"], False, False, id="options"),
+    pytest.param(["500", "510", "520"], True, True, id="version"),
+    pytest.param(["700", "30", "900", "12", "950"], True, False, id="order"),
+    pytest.param(["700", "700"], True, False, id="reuse"),
+])
+@pytest.mark.parametrize("server", [BULLMQ])
+def test_a_gap_between_custom_ids_is_not_counted_as_adds(t, ids, is_removed, has_version):
+    """Each case leaves one kind of evidence. The Python client records no version."""
+    # A library records its version when it first opens a queue.
+    t.queue = "versioned" if has_version else "q"
+    t.server.redis("SET", f"bull:{t.queue}:id", 100_000)
+    for job in ids:
+        t.server.add_in_state(t.queue, "completed", jobId=job, removeOnComplete=is_removed)
+    if not has_version:
+        t.server.redis("HDEL", "bull:q:meta", "version")
+    same([(row["decision"], row["job"]) for row in rows(*in_queue(t, "adds"))], [("created", job) for job in ids])
+
+
+@pytest.mark.parametrize("server", [BULLMQ])
+def test_an_add_before_a_job_finishes_is_not_taken_for_a_deferred_one(t):
+    t.server.redis("SET", "bull:q:id", 100_000)
+    running = t.server.add_in_state("q", "active", jobId="700")
+    t.server.redis("CONFIG", "RESETSTAT")
+    with Follower(t.address, "--queue", "q") as follower:
+        wait_until_followed(t.server.redis)
+        t.server.add("q", jobId="30")
+        t.server.complete("q", running)
+        t.server.add("q", jobId="last")
+        same(follower.newest(2)["job"], "last")
+    same([row["job"] for row in rows(*in_queue(t, "adds"))], ["700", "30", "last"])
+
+
+@pytest.mark.parametrize("prefix", ["job-", ""], ids=["names", "numbers"])
+@pytest.mark.parametrize("server", [BULLMQ])
+def test_a_lower_custom_id_is_not_taken_for_an_older_job(t, prefix):
+    t.server.add("q", jobId=f"{prefix}900", timestamp=time.time() * 1000 // 1 - 2 * HOUR)
+    for number in range(1, 6):
+        t.server.add_in_state("q", "completed", jobId=f"{prefix}{number}", lifo=True)
+    t.server.add("q", jobId=f"{prefix}6", lifo=True)
+    same([row["code"] for row in rows(*in_queue(t, "check"), code=3) if "code" in row], ["overtaken"])
+
+
+@pytest.mark.parametrize("server", [BULLMQ])
+def test_a_gap_is_unverified_if_nothing_shows_who_chose_the_ids(t):
+    t.server.redis("SET", "bull:q:id", 600)
+    t.server.add_in_state("q", "completed", jobId="500", removeOnComplete=True)
+    t.server.redis("HDEL", "bull:q:meta", "version")
+    for command in (["adds"], ["why", "user-7"]):
+        contains(run(*in_queue(t, *command)).stdout, "these adds did not happen")

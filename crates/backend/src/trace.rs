@@ -45,6 +45,9 @@ pub struct AddTrace {
     /// Whether the job ID was sent as a number with more digits than Redis keeps.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_long_id: bool,
+    /// Whether the row's count comes from a gap between job IDs that may be custom ones.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_count_unverified: bool,
     /// Whether a broker has logged the add as part of a flow.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_in_flow: bool,

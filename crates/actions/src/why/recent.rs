@@ -4,7 +4,8 @@ use onceover_backend::{Add, Decision, Duplicates, Key, KeyKind};
 use onceover_engine::model::deduplication_rule::is_rule_key;
 use onceover_views::api::view::RecentAdd;
 use onceover_views::query::limits::{KEY_ADDS_MAX, REMOTE_ADD_BYTES_MAX, WHY_ADDS_SCAN_MAX};
-use onceover_views::text::decision::recent_sentence;
+use onceover_views::text::decision::{UNVERIFIED_COUNT, recent_sentence};
+use onceover_views::text::plan::joined;
 use onceover_views::text::words::plural;
 use serde_json::Value;
 
@@ -18,6 +19,7 @@ pub struct RecentAdds {
     scanned: usize,
     /// The adds that created no job, and whose keys the server did not record.
     unattributed: u64,
+    is_count_unverified: bool,
 }
 
 impl RecentAdds {
@@ -50,13 +52,15 @@ impl RecentAdds {
     pub fn count_unattributed(&mut self, add: &Add) {
         if add.decision == Decision::Unknown && add.client.is_none() && add.key.is_none() {
             self.unattributed += add.count;
+            self.is_count_unverified |= add.trace.is_count_unverified;
         }
     }
 
     /// Returns every reason why `rows` is missing or may be incomplete.
     pub fn full_note(&self) -> Option<String> {
         let unattributed = (self.unattributed > 0).then(|| format!("BullMQ dropped {} in this queue without an event, possibly with this key. It does this if `replace` finds a job that is not delayed.", plural(self.unattributed, "add")));
-        unattributed.into_iter().chain(self.note.clone()).reduce(|first, second| format!("{first} {second}"))
+        let caveat = self.is_count_unverified.then(|| UNVERIFIED_COUNT.to_owned());
+        joined(unattributed.into_iter().chain(caveat).chain(self.note.clone()))
     }
 
     /// Notes that the search ended before the oldest add.

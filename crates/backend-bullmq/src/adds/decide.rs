@@ -10,7 +10,7 @@ use onceover_backend::Decision;
 use std::collections::{HashMap, HashSet};
 
 /// Maximum number of entries that one command writes.
-const COMMAND_MAX: usize = 8;
+pub const COMMAND_MAX: usize = 8;
 /// Maximum number of jobs and duplicates to track. Above it, tracking starts over.
 const REMEMBERED_MAX: usize = 20_000;
 /// Entries searched for the next number, to confirm a gap.
@@ -69,7 +69,7 @@ impl DecidedAdd {
 pub struct Decider {
     /// The most recent known value of the ID counter.
     last_number: Option<u64>,
-    /// The value of the ID counter after the newest entry. No generated ID is higher.
+    /// The greatest number that counts as a generated ID. Unless a program chooses numbers, that is the value of the ID counter.
     counter: Option<u64>,
     /// Whether entries after `last_number` may have been trimmed unread.
     is_interrupted: bool,
@@ -100,6 +100,11 @@ impl Decider {
             // The queue was obliterated or restored from a backup.
             (self.last_number, self.unnumbered) = (None, 0);
         }
+    }
+
+    /// Takes every number above `limit` for a custom ID, until the counter is set again.
+    pub fn limit_numbers(&mut self, limit: Option<u64>) {
+        self.counter = limit;
     }
 
     /// Records that entries may have been trimmed unread. The next gap then counts as [`Decider::missed`], not as duplicates.
@@ -362,7 +367,7 @@ fn is_added_next(job: &str, rest: &[Entry]) -> bool {
 }
 
 /// Returns the job that finishes next in the stream, skipping `waiting` and `delayed` entries.
-fn next_finished(rest: &[Entry]) -> Option<&str> {
+pub fn next_finished(rest: &[Entry]) -> Option<&str> {
     let next = rest.iter().take(COMMAND_MAX / 2);
     let mut next = next.skip_while(|entry| matches!(entry.kind, EventKind::Waiting { .. } | EventKind::Delayed { .. }));
     match &next.next()?.kind {
@@ -380,7 +385,7 @@ fn gap(id: (u64, u64), count: u64) -> DecidedAdd {
 }
 
 /// Parses a generated job ID, which has no leading zero and does not exceed the counter. Returns `None` for a custom ID.
-fn parse_number(job: &str, counter: Option<u64>) -> Option<u64> {
+pub fn parse_number(job: &str, counter: Option<u64>) -> Option<u64> {
     let is_generated = !job.starts_with('0') && job.bytes().all(|digit| digit.is_ascii_digit());
     job.parse().ok().filter(|number| is_generated && *number <= counter.unwrap_or(GENERATED_MAX))
 }

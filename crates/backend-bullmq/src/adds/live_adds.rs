@@ -4,6 +4,7 @@
 use crate::adds::decide::{DecidedAdd, Decider};
 use crate::adds::describe::Describer;
 use crate::adds::monitor::Monitor;
+use crate::adds::numbering::Numbering;
 use crate::adds::past_adds::missed_cause;
 use crate::adds::tracer::{JobKeys, Tracer, attach_options};
 use crate::layout::flavor;
@@ -60,6 +61,7 @@ struct QueueTail {
     is_due: bool,
     added_at: Option<Instant>,
     decider: Decider,
+    numbering: Numbering,
     /// Entries held back because their command may have written more.
     entries: Vec<Entry>,
     /// Adds that still have to be described.
@@ -261,6 +263,7 @@ impl QueueTail {
             is_due: is_new,
             added_at: None,
             decider: Decider::starting_at(None),
+            numbering: Numbering::default(),
             entries: Vec::new(),
             decided: Vec::new(),
             describer: Describer::default(),
@@ -301,6 +304,11 @@ impl QueueTail {
         if entries.is_empty() && self.entries.is_empty() && counter == self.counter && !self.is_new {
             return Ok(true);
         }
+        if counter < self.counter {
+            // The queue was obliterated, and another program may use it now.
+            self.numbering = Numbering::default();
+        }
+        self.numbering.update(&self.conn, &self.keyspace, &entries, counter).await?;
         let mut has_holes = false;
         // Streams are trimmed from the old end, so the page is complete if an older entry still exists.
         match events::last_up_to(&self.conn, &self.keyspace, self.last_id).await? {
@@ -324,6 +332,7 @@ impl QueueTail {
         self.last_id = entries.last().map_or(self.last_id, |entry| entry.id);
         (self.counter, self.is_new) = (counter, false);
         self.decider.set_counter(counter);
+        self.decider.limit_numbers(self.numbering.limit(counter));
         self.recent.extend_from_slice(&entries);
         self.entries.append(&mut entries);
         let (consumed, mut decided) = self.decider.read(&self.entries, at_end || has_holes);

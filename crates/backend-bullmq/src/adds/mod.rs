@@ -9,5 +9,6 @@ pub mod describe;
 pub mod job_end;
 pub mod live_adds;
 pub mod monitor;
+pub mod numbering;
 pub mod past_adds;
 pub mod tracer;

@@ -2,6 +2,7 @@
 
 use crate::adds::decide::{DecidedAdd, settled};
 use crate::adds::describe::{Describer, read_new_jobs};
+use crate::adds::numbering::Numbering;
 use crate::adds::tracer::{JobKeys, Tracer, attach_options};
 use crate::layout::flavor;
 use crate::queues::discovery::Discovery;
@@ -35,6 +36,7 @@ struct QueueHistory {
     entries: Vec<Entry>,
     /// The queue's ID counter at the first read.
     counter: Option<u64>,
+    numbering: Numbering,
     /// Whether the oldest entry has been read.
     at_end: bool,
     /// Number of adds returned so far.
@@ -119,16 +121,27 @@ async fn read_short_streams(batch: &mut Vec<QueueHistory>) -> Result<Vec<Add>, E
     // An empty stream of a queue that has had adds needs an explanation.
     let pages: Vec<_> =
         pages.into_iter().map(|page| page.filter(|page| !page.entries.is_empty() || page.counter.is_none())).collect();
-    let decided: Vec<Option<Vec<DecidedAdd>>> =
-        pages.iter().map(|page| page.as_ref().map(|page| settled(&page.entries, page.counter, true))).collect();
+    let mut decided: Vec<Option<Vec<DecidedAdd>>> = Vec::new();
+    let mut numberings = Vec::new();
+    for (past, page) in batch.iter().zip(&pages) {
+        let mut numbering = Numbering::default();
+        if let Some(page) = page {
+            numbering.update(&conn, &past.keyspace, &page.entries, page.counter).await?;
+            numberings.push(numbering);
+        }
+        decided.push(page.as_ref().map(|page| settled(&page.entries, numbering.limit(page.counter), true)));
+    }
     let short: Vec<(&Keyspace, &[DecidedAdd])> =
         batch.iter().zip(&decided).filter_map(|(past, decided)| Some((&past.keyspace, decided.as_deref()?))).collect();
     let mut rows = Vec::new();
     let new_jobs = read_new_jobs(&conn, &short).await?;
     let pages: Vec<EventPage> = pages.into_iter().flatten().collect();
-    for (((keyspace, decided), new_jobs), page) in short.iter().zip(new_jobs).zip(pages) {
+    for (((keyspace, decided), new_jobs), (page, numbering)) in
+        short.iter().zip(new_jobs).zip(pages.iter().zip(numberings))
+    {
         let mut adds = Describer::default().describe_with(&conn, keyspace, decided, new_jobs, false).await?;
         Tracer::new(&page.entries).trace(&mut adds, &mut JobKeys::new());
+        numbering.mark_gaps(&mut adds);
         attach_options(&conn, keyspace, &mut adds).await?;
         rows.extend(adds);
     }
@@ -154,6 +167,7 @@ impl QueueHistory {
             keyspace,
             entries: Vec::new(),
             counter: None,
+            numbering: Numbering::default(),
             at_end: false,
             returned: 0,
             describer: Describer::default(),
@@ -175,6 +189,10 @@ impl QueueHistory {
                 older.append(&mut self.entries);
                 self.entries = older;
             }
+            // Adds that have been returned must stay as they are.
+            if self.returned == 0 || self.numbering == Numbering::Unseen {
+                self.numbering.update(&self.conn, &self.keyspace, &self.entries, self.counter).await?;
+            }
             let (mut adds, tracer) = (self.newly_settled(), Tracer::new(&self.entries));
             if !self.at_end && read < READS_MAX {
                 adds.truncate(adds.iter().position(|add| tracer.needs_older(add)).unwrap_or(adds.len()));
@@ -182,6 +200,7 @@ impl QueueHistory {
             if !adds.is_empty() || self.at_end {
                 let mut rows = self.describer.describe(&self.conn, &self.keyspace, &adds, false).await?;
                 tracer.trace(&mut rows, &mut self.job_keys);
+                self.numbering.mark_gaps(&mut rows);
                 attach_options(&self.conn, &self.keyspace, &mut rows).await?;
                 self.returned += adds.len();
                 return Ok(rows);
@@ -192,7 +211,7 @@ impl QueueHistory {
 
     /// Returns the adds that older entries cannot change and that were not yet returned, newest first.
     fn newly_settled(&self) -> Vec<DecidedAdd> {
-        let mut decided = settled(&self.entries, self.counter, self.at_end);
+        let mut decided = settled(&self.entries, self.numbering.limit(self.counter), self.at_end);
         decided.split_off(self.returned.min(decided.len()))
     }
 }

@@ -10,8 +10,12 @@ pub fn counter_value(id: &str) -> Option<i64> {
 
 /// Returns whether a job's add chose no ID, or `None` if its options could not be read. A flow or a schedule also leaves the option unset.
 pub fn is_generated(job: &Record) -> Option<bool> {
-    let options: Value = job.text("opts")?.parse().ok()?;
-    Some(options["jobId"].is_null() || options["jobId"] == "")
+    Some(!is_chosen(&job.text("opts")?.parse().ok()?))
+}
+
+/// Returns whether a job's options have a custom ID.
+pub fn is_chosen(options: &Value) -> bool {
+    !options["jobId"].is_null() && options["jobId"] != ""
 }
 
 /// Returns whether the queue's counter produced the ID, or `None` if the job's options could not be read.

@@ -2,7 +2,7 @@
 
 use super::history::{read_options, record_returns, returned_job};
 use super::sample::{self, READY_LISTS, Sample, Target};
-use crate::layout::recent_events;
+use crate::layout::{job_id, recent_events};
 use crate::queues::counts::Reading;
 use crate::transport::connection::Connection;
 use crate::transport::events::{Entry, EventKind};
@@ -25,6 +25,10 @@ pub async fn complete(conn: &Connection, reading: &mut Reading, sample: &mut Sam
     let keyspace = Keyspace::from(&reading.queue.name);
     let mut jobs = read_spread(conn, reading, &keyspace, sample).await?;
     let options = read_options(conn, &keyspace, &jobs).await?;
+    let has_custom_numbers = jobs
+        .iter()
+        .zip(&options)
+        .any(|(job, options)| job_id::counter_value(&job.id).is_some() && job_id::is_chosen(options));
     for (job, options) in jobs.iter_mut().zip(options) {
         apply_options(job, &options, reading.at);
     }
@@ -33,7 +37,7 @@ pub async fn complete(conn: &Connection, reading: &mut Reading, sample: &mut Sam
     if let Some(overtaken) = timing.overtaken.filter(|job| job.for_ms >= TOLERANCE_MS) {
         let events = recent_events::read(conn, &keyspace, |entry| entry.at() < overtaken.ready_at).await?;
         record_returns(&events.entries, &mut jobs);
-        if let Some(run) = last_older_run(&events.entries, &overtaken.job) {
+        if !has_custom_numbers && let Some(run) = last_older_run(&events.entries, &overtaken.job) {
             jobs.insert(0, SampledJob { ready_at: overtaken.ready_at, priority: overtaken.priority, ..run });
         }
     }

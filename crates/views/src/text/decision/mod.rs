@@ -25,8 +25,8 @@ pub use explanation::Explanation;
 pub use forecast::{predicted_headline, predicted_reason, predicted_sentences};
 pub use reasons::{late_note, late_summary};
 pub use reported::{
-    add_result_sentence, full_sentence, logged_remote_sentence, recent_sentence, remote_sentence, script_response,
-    short_remote_sentence,
+    UNVERIFIED_COUNT, add_result_sentence, full_sentence, logged_remote_sentence, recent_sentence, remote_sentence,
+    script_response, short_remote_sentence,
 };
 pub use since::{Deferral, KeyChange, Since};
 pub use warnings::{

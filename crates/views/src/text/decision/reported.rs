@@ -140,13 +140,20 @@ pub fn add_result_sentence(result: &AddResult) -> String {
     }
 }
 
+pub const UNVERIFIED_COUNT: &str =
+    "The count comes from a gap in the job IDs. If your program uses numbers as custom IDs, these adds did not happen.";
+
 fn decision(add: &Add, is_short: bool) -> Explanation {
     let decision = match &add.decision {
         Decision::Unknown => {
-            return Explanation::new("Unknown").because(format!(
+            let mut reason = format!(
                 "{} created no job and left no event. BullMQ does this if `replace` finds a job that is not delayed.",
                 plural(add.count, "add")
-            ));
+            );
+            if add.trace.is_count_unverified {
+                reason += &format!(" {UNVERIFIED_COUNT}");
+            }
+            return Explanation::new("Unknown").because(reason);
         }
         // Codes such as `created.freed`, from an Onceover broker that is too old to explain them.
         Decision::Other(_) if add.is_created() => DecisionCode::Created,
