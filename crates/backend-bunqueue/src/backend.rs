@@ -330,9 +330,10 @@ impl Writer for BrokerBackend {
     }
 
     async fn prepare_add(&self, base: &AddRequest, edits: &AddEdits) -> Result<PreparedAdd, Error> {
-        let request = self.client.edited(base, edits)?;
+        let mut request = self.client.edited(base, edits)?;
         // Our decoder's rules differ from bunqueue's in details.
         if self.client.kind() == ServerKind::Bunqueue {
+            bunqueue::keys::match_held_type(&self.client, &mut request).await?;
             return Ok(request.into());
         }
         let push = Push::from(&request);

@@ -3,6 +3,7 @@
 //! A job record always comes with its payload and result, and has no version. A cached job is therefore reused while `GetState`
 //! reports the same state, and for at most [`CACHE_MAX_AGE`], since other fields can change without the state.
 
+use crate::bunqueue::numbers;
 use crate::page_size::size_of_value;
 use crate::parse;
 use onceover_backend::budget::PREVIEW_BYTES;
@@ -33,7 +34,7 @@ pub struct Row {
 impl Row {
     pub fn new(record: &Value) -> Option<Row> {
         let (job, dedup) = (parse::job(record)?, parse::dedup(record));
-        let has_custom_id = record["customId"] == job.id;
+        let has_custom_id = numbers::to_text(&record["customId"]).as_ref() == Some(&job.id);
         Some(Row { job, dedup, has_custom_id, record_bytes: size_of_value(record), read_at: Instant::now() })
     }
 

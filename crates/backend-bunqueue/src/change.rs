@@ -1,7 +1,7 @@
 //! Releases keys, and changes jobs and queues. Each change is checked against a recent read, because only a removal on an Onceover
 //! broker can be conditional.
 
-use crate::bunqueue::last_read;
+use crate::bunqueue::{keys, last_read};
 use crate::checked::{self, Checkpoint};
 use crate::connection::Command;
 use crate::group::GROUP_SIZE;
@@ -164,7 +164,7 @@ impl Client {
         if change == JobChange::Remove && self.has_waiting_parent(&record).await? {
             return Ok(Refusal::Awaited.into());
         }
-        let command = match (change, job.state) {
+        let mut command = match (change, job.state) {
             (JobChange::Retry, JobState::Completed) => {
                 json!({ "cmd": "RetryCompleted", "queue": job.queue.name, "id": job.id })
             }
@@ -176,6 +176,10 @@ impl Client {
             }
             (JobChange::Remove, _) => removal(job, version.as_deref()),
         };
+        if record["id"].is_number() {
+            let field = if command.get("id").is_some() { "id" } else { "jobId" };
+            command[field] = record["id"].clone();
+        }
         let response = if change == JobChange::Remove && self.kind == ServerKind::Bunqueue {
             check_stored(last_read::remove(self, checkpoint, &checked, &record, &command).await?)?
         } else {
@@ -190,9 +194,7 @@ impl Client {
     /// The server skips a job whose key another job has taken, without saying so.
     async fn explain_skipped_retry(&self, job: &Job) -> Outcome {
         let Some(key) = &job.key else { return Outcome::Stale };
-        let request = json!({ "cmd": "GetDeduplicationJobId", "queue": job.queue.name, "deduplicationId": key });
-        let owner =
-            self.connection.query(request).await.ok().and_then(|response| parse::string(&response["data"]["jobId"]));
+        let owner = keys::owner_id(self, &job.queue.name, key).await.ok().flatten();
         match owner.filter(|owner| *owner != job.id) {
             Some(owner) => Outcome::Refused(key_taken(&owner)),
             None => Outcome::Stale,

@@ -137,7 +137,7 @@ impl Client {
     }
 
     async fn read_copy(&self, listed: &Job, as_json: bool) -> CopyRead {
-        match self.connection.read_record(&self.record_query(&listed.id), as_json).await? {
+        match self.find_record(self.record_query(&listed.id), &listed.id, as_json).await? {
             Some(record) => self.copy_of(record).await,
             None => Ok(None),
         }

@@ -33,9 +33,9 @@ impl Client {
         let record = if id.is_empty() { None } else { self.record(id).await? };
         let Some(record) = record else { return Ok(None) };
         // bunqueue compares an add only with the IDs that other adds have set.
-        let is_compared = self.kind == ServerKind::Onceover || record["customId"] == id;
+        let is_compared = |row: &Row| self.kind == ServerKind::Onceover || row.has_custom_id;
         let Some(Row { job, has_custom_id, .. }) =
-            Row::new(&record).filter(|row| is_compared && row.job.state.is_unfinished())
+            Row::new(&record).filter(|row| is_compared(row) && row.job.state.is_unfinished())
         else {
             return Ok(None);
         };

@@ -28,7 +28,7 @@ impl Client {
     }
 
     async fn update_if_unchanged(&self, job: &Job, edited: &[u8]) -> Result<Outcome, Error> {
-        let Some(PackedRecord { record, data: stored, .. }) = self.connection.packed_record(&job.id).await? else {
+        let Some(PackedRecord { record, data: stored, .. }) = self.packed_record(&job.id).await? else {
             return Ok(Outcome::Stale);
         };
         let checkpoint = self.connection.checkpoint();

@@ -1,8 +1,8 @@
 //! Reads single jobs and their logs.
 
-use crate::Client;
+use crate::bunqueue::numbers;
 use crate::cache::{Row, unload, values};
-use crate::parse;
+use crate::{Client, ServerKind, parse};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Content, Error, JobDetail, JobField, JobState};
 use serde_json::{Value, json};
@@ -17,9 +17,20 @@ impl Client {
     /// Downloads the complete record of a job, if it exists, and drops the cached copy.
     pub async fn record(&self, id: &str) -> Result<Option<Value>, Error> {
         self.evict(id);
-        match self.connection.try_query(json!({ "cmd": "GetJob", "id": id })).await? {
-            Err(rejection) if rejection.is_not_found() => Ok(None),
-            response => Ok(Some(response?["job"].take())),
+        for id in self.name_forms(id) {
+            match self.connection.try_query(json!({ "cmd": "GetJob", "id": id })).await? {
+                Err(rejection) if rejection.is_not_found() => {}
+                response => return Ok(Some(response?["job"].take())),
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns each value that the server may hold for a key or job ID.
+    pub(crate) fn name_forms(&self, id: &str) -> Vec<Value> {
+        match self.kind {
+            ServerKind::Bunqueue => numbers::forms(id),
+            ServerKind::Onceover => vec![id.into()],
         }
     }
 

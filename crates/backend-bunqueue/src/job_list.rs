@@ -6,6 +6,7 @@
 //! If a list contains jobs that are waiting for children or are still in bunqueue's write buffer, bunqueue rereads the list from the
 //! beginning for every page.
 
+use crate::bunqueue::numbers;
 use crate::cache::{ListId, ListStart, Row};
 use crate::{Client, listed_options, parse};
 use onceover_backend::budget::PageSize;
@@ -257,7 +258,7 @@ type Identity = (String, Option<i64>);
 
 /// Returns the values by which a [`ListCursor`] recognizes the jobs of a page.
 pub(crate) fn identities(response: &Value) -> Result<Vec<Identity>, Error> {
-    parse::rows(&response["jobs"], |job| Some((parse::string(&job["id"])?, parse::timestamp(&job["createdAt"]))))
+    parse::rows(&response["jobs"], |job| Some((numbers::to_text(&job["id"])?, parse::timestamp(&job["createdAt"]))))
 }
 
 pub(crate) fn request(queue: &str, state: JobState, offset: u64, limit: u64) -> Value {

@@ -2,6 +2,8 @@
 //!
 //! The HTTP API of an older Onceover accepts only JSON. On such a link, a payload that JSON could change is refused.
 
+use crate::Client;
+use crate::bunqueue::numbers;
 use crate::connection::{Command, Connection};
 use crate::response::Response;
 use bytes::{Bytes, BytesMut};
@@ -21,15 +23,33 @@ pub struct PackedRecord {
     pub generation: Option<i64>,
 }
 
-impl Connection {
+impl Client {
     /// Downloads a job record, if it exists.
     pub(crate) async fn packed_record(&self, id: &str) -> Result<Option<PackedRecord>, Error> {
-        self.read_record(&json!({ "cmd": "GetJob", "id": id }), !self.accepts_packed().await?).await
+        self.find_record(json!({ "cmd": "GetJob" }), id, !self.connection.accepts_packed().await?).await
     }
 
+    /// Works like [`Connection::read_record`], and tries each type that the job's ID can have.
+    pub(crate) async fn find_record(
+        &self,
+        mut request: Value,
+        id: &str,
+        as_json: bool,
+    ) -> Result<Option<PackedRecord>, Error> {
+        for id in self.name_forms(id) {
+            request["id"] = id;
+            if let Some(record) = self.connection.read_record(&request, as_json).await? {
+                return Ok(Some(record));
+            }
+        }
+        Ok(None)
+    }
+}
+
+impl Connection {
     /// Sends a `GetJob` request. `as_json` must be set unless the server [accepts MessagePack](Connection::accepts_packed).
-    pub(crate) async fn read_record(&self, request: &Value, as_json: bool) -> Result<Option<PackedRecord>, Error> {
-        let id = request["id"].as_str().unwrap_or_default();
+    async fn read_record(&self, request: &Value, as_json: bool) -> Result<Option<PackedRecord>, Error> {
+        let id = numbers::to_text(&request["id"]).unwrap_or_default();
         let bytes = pack(request);
         let (response, body) = self.query_command(Command::Packed { name: "GetJob", bytes: &bytes, as_json }).await?;
         let mut response = match response {

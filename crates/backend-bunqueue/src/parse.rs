@@ -1,5 +1,6 @@
 //! Converts responses to the types of `onceover_backend` (docs/protocol.md, "Job record").
 
+use crate::bunqueue::numbers;
 use onceover_backend::{Content, Dedup, Error, ErrorKind, Job, JobDetail, JobState, QueueName, RowLinks, Schedule};
 use serde::Deserialize;
 use serde_json::Value;
@@ -50,7 +51,6 @@ pub(crate) fn dedup(record: &Value) -> Dedup {
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct JobRecord<'a> {
-    id: &'a str,
     queue: &'a str,
     state: JobState,
     attempts: Option<u64>,
@@ -77,13 +77,13 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
     let links = crate::replay::links(job);
     Some(Job {
         queue: queue(record.queue),
-        id: record.id.to_owned(),
+        id: numbers::to_text(&job["id"])?,
         name: string(&job["name"]).unwrap_or_default(),
         state,
         // The protocol does not report locks.
         is_abandoned: false,
         version: format!("{}/{}/{}", job["createdAt"], state.as_str(), job["attempts"]),
-        key: string(&job["uniqueKey"]),
+        key: numbers::to_text(&job["uniqueKey"]),
         attempts: record.attempts,
         counts_only_failures: true,
         priority: job["priority"].as_i64(),

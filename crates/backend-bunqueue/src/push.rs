@@ -1,5 +1,6 @@
 //! Builds and sends the `PUSH` command of an add or a replay.
 
+use crate::bunqueue::numbers;
 use crate::edit::merged;
 use crate::response::{Rejection, Response};
 use crate::{Client, ServerKind, parse};
@@ -70,7 +71,7 @@ impl Push {
         let job = NewJob {
             name: parse::string(&fields["name"]).unwrap_or_default(),
             data: self.data.as_deref().map(to_json).unwrap_or_default(),
-            id: parse::string(&fields["jobId"]),
+            id: numbers::to_text(&fields["jobId"]),
             delay_ms: fields["delay"].as_u64().filter(|delay| *delay > 0),
             priority: fields["priority"]
                 .as_i64()
@@ -81,7 +82,7 @@ impl Push {
             lifo: fields["lifo"] == true,
             remove_on_complete: fields["removeOnComplete"] == true,
             remove_on_fail: fields["removeOnFail"] == true,
-            key: parse::string(&fields["uniqueKey"]).or_else(|| parse::string(&dedup["key"])),
+            key: numbers::to_text(&fields["uniqueKey"]).or_else(|| numbers::to_text(&dedup["key"])),
             ttl_ms: dedup["ttl"].as_u64(),
             extend: dedup["extend"] == true,
             replace: dedup["replace"] == true,

@@ -37,7 +37,7 @@ const UNKNOWN_DELAY: &str = "The job was added with a delay, which the server ov
 impl Client {
     pub(crate) async fn rebuild_add(&self, job: &Job, with_data: bool) -> Result<OriginalAdd, Error> {
         let gone = || Error::new(ErrorKind::InvalidInput, format!("Job {} and its payload no longer exist.", job.id));
-        let PackedRecord { record, data, .. } = self.connection.packed_record(&job.id).await?.ok_or_else(gone)?;
+        let PackedRecord { record, data, .. } = self.packed_record(&job.id).await?.ok_or_else(gone)?;
         let exact = if self.kind == ServerKind::Onceover { job_fields(self, &job.id).await? } else { None };
         let fields = exact.map_or_else(|| fields_of_record(&record, self.kind), Ok)?;
         // A stored payload that cannot be sent again does not matter if it is being replaced.

@@ -1,6 +1,7 @@
 //! Searches a queue's unfinished jobs for deduplication keys. The protocol lists jobs only with their payloads.
 
 use crate::bunqueue::keys::owner_id;
+use crate::bunqueue::numbers;
 use crate::bunqueue::postgres;
 use crate::change::key_taken;
 use crate::packed::pack;
@@ -66,7 +67,7 @@ impl Client {
             };
             let page = self.connection.query_page(&mut size, request).await?;
             let jobs = parse::rows(&page.response["jobs"], |job| {
-                Some((parse::string(&job["id"])?, parse::string(&job["uniqueKey"])))
+                Some((numbers::to_text(&job["id"])?, numbers::to_text(&job["uniqueKey"])))
             })?;
             let mut ids = Vec::new();
             for (id, key) in &jobs {
@@ -113,8 +114,8 @@ impl Client {
                     response => response?,
                 };
                 search.spend(0, size_of_value(&response));
-                if let Some(key) = response["job"]["uniqueKey"].as_str() {
-                    search.record(key, id);
+                if let Some(key) = numbers::to_text(&response["job"]["uniqueKey"]) {
+                    search.record(&key, id);
                 }
             }
         }

@@ -2,6 +2,7 @@
 //! sent in a form that cannot delete another job.
 
 use super::keys::owner_id;
+use super::numbers;
 use super::sent_add::SentAdd;
 use super::{postgres, replace_by_id, take_key};
 use crate::connection::Command;
@@ -80,7 +81,7 @@ async fn send_unchanged(client: &Client, request: &AddRequest) -> Result<Option<
     };
     let Some(sent) = SentAdd::send(client, request, &Push::from(request).encode()).await? else { return Ok(None) };
     let Some(response) = push_result(sent.response.clone())? else { return Ok(None) };
-    let id = parse::string(&response["id"]).unwrap_or_default();
+    let id = numbers::to_text(&response["id"]).unwrap_or_default();
     let was_seen = owner.as_ref() == Some(&id);
     let mut added = sent.into_result(id, was_seen).await;
     if added.decision != Decision::Created {

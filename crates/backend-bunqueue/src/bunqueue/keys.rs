@@ -1,11 +1,12 @@
 //! Finds keys through the jobs that hold them. bunqueue cannot list keys, but a key never outlives its job, so scanning the
 //! unfinished jobs finds them all.
 
-use super::postgres;
+use super::{numbers, postgres};
 use crate::packed::pack;
-use crate::{Client, DEPENDENCIES_MAX, JobList, Row, parse, refresh_limit};
+use crate::push::Push;
+use crate::{Client, DEPENDENCIES_MAX, JobList, Row, refresh_limit};
 use onceover_backend::{
-    Error, ErrorKind, JobState, Key, KeyKind, Omission, Owner, Page, Pages, QueueName, async_trait,
+    AddRequest, Error, ErrorKind, JobState, Key, KeyKind, Omission, Owner, Page, Pages, QueueName, async_trait,
 };
 use serde_json::{Value, json};
 use std::collections::{HashSet, VecDeque};
@@ -96,18 +97,24 @@ impl KeyPages {
         // This request also reconnects, which `send_all` does not.
         let now = self.client.now().await?;
         // One round trip per page lets the list keep ahead of the workers.
-        let requests: Vec<_> =
-            lookups.iter().map(|(row, key)| pack(&owner_request(&row.job.queue.name, key))).collect();
+        let mut requests = Vec::new();
+        for (row, key) in &lookups {
+            requests.extend(numbers::forms(key).iter().map(|key| pack(&owner_request(&row.job.queue.name, key))));
+        }
         let requests: Vec<&[u8]> = requests.iter().map(|request| &request[..]).collect();
         let responses = self.client.connection().send_all(&requests, &|| false).await;
         let mut responses = responses.unwrap_or_default().into_iter();
         let mut keys = Vec::new();
         for (row, key) in lookups {
-            let id = match responses.next().flatten() {
-                Some(response) => parse::string(&response?["data"]["jobId"]),
-                // A single request waits for the rate limit, and reports a connection that stays lost.
-                None => owner_id(&self.client, &row.job.queue.name, key).await?,
-            };
+            let mut id = None;
+            for form in numbers::forms(key) {
+                let response = match responses.next().flatten() {
+                    Some(response) => response?,
+                    // A single request waits for the rate limit, and reports a connection that stays lost.
+                    None => self.client.connection().query(owner_request(&row.job.queue.name, &form)).await?,
+                };
+                id = id.or(numbers::to_text(&response["data"]["jobId"]));
+            }
             let mut owner = match id {
                 Some(id) if id == row.job.id => Some(row.clone()),
                 Some(id) => self.client.row(&id).await?,
@@ -203,10 +210,32 @@ pub async fn confirm(client: &Client, row: &Row, now: i64) -> Result<Option<Key>
 }
 
 pub async fn owner_id(client: &Client, queue: &str, key: &str) -> Result<Option<String>, Error> {
-    Ok(parse::string(&client.connection().query(owner_request(queue, key)).await?["data"]["jobId"]))
+    Ok(find_held(client, queue, key).await?.map(|(_, owner)| owner))
 }
 
-fn owner_request(queue: &str, key: &str) -> Value {
+/// Returns a key as the server holds it, and its owner's ID.
+async fn find_held(client: &Client, queue: &str, key: &str) -> Result<Option<(Value, String)>, Error> {
+    for form in client.name_forms(key) {
+        let response = client.connection().query(owner_request(queue, &form)).await?;
+        if let Some(owner) = numbers::to_text(&response["data"]["jobId"]) {
+            return Ok(Some((form, owner)));
+        }
+    }
+    Ok(None)
+}
+
+/// Gives an add's key the type in which the server holds it, so that the add meets the owner that its preview names.
+pub async fn match_held_type(client: &Client, request: &mut AddRequest) -> Result<(), Error> {
+    let Some(key) = request.job.key.as_deref().filter(|key| numbers::from_text(key).is_some()) else { return Ok(()) };
+    if let Some((held, _)) = find_held(client, &request.queue.name, key).await? {
+        let mut fields = Push::from(&*request).fields;
+        fields["uniqueKey"] = held;
+        request.options = Some(fields.to_string());
+    }
+    Ok(())
+}
+
+fn owner_request(queue: &str, key: &Value) -> Value {
     json!({ "cmd": "GetDeduplicationJobId", "queue": queue, "deduplicationId": key })
 }
 

@@ -20,7 +20,7 @@ pub async fn execute(
     client: &Client,
     since: Checkpoint,
     command: &[u8],
-    id: Option<&str>,
+    id: Option<&Value>,
 ) -> Result<(Response, Vec<PackedRecord>), Error> {
     let read = id.map(|id| pack(&json!({ "cmd": "GetJob", "id": id })));
     let mut commands = Vec::from_iter(read.as_deref());
@@ -43,7 +43,7 @@ pub async fn remove(
     record: &Value,
     command: &Value,
 ) -> Result<Response, Error> {
-    let (response, mut records) = execute(client, since, &pack(command), Some(&checked.id)).await?;
+    let (response, mut records) = execute(client, since, &pack(command), Some(&record["id"])).await?;
     let may_be_removed = match &response {
         Ok(response) => response["data"]["removed"] != false,
         Err(rejection) => rejection.is_storage_error(),

@@ -8,6 +8,7 @@ pub mod keys;
 pub mod last_read;
 pub mod limits;
 pub mod live;
+pub mod numbers;
 pub mod postgres;
 mod replace_by_id;
 mod sent_add;

@@ -30,6 +30,7 @@ impl<'a> SentAdd<'a> {
         command: &[u8],
     ) -> Result<Option<SentAdd<'a>>, Error> {
         let id = request.job.id.as_deref().filter(|id| !id.is_empty());
+        let sent_id = id.map(|_| Push::from(request).fields["jobId"].take());
         let is_at_risk = |job: Job| job.state != JobState::Completed && !may_delete(request, &job);
         checked::retry(|| async {
             let now = cancelable(client.now()).await?;
@@ -39,7 +40,7 @@ impl<'a> SentAdd<'a> {
             {
                 return Ok(None);
             }
-            let (response, records) = last_read::execute(client, checkpoint, command, id).await?;
+            let (response, records) = last_read::execute(client, checkpoint, command, sent_id.as_ref()).await?;
             Ok(Some(SentAdd { client, request, response, now, failed: records.into_iter().rfind(has_failed) }))
         })
         .await

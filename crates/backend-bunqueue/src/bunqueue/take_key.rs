@@ -12,8 +12,9 @@
 use super::add::{is_replaceable, may_delete, read_job, release_key_of};
 use super::former_owner::Handover;
 use super::keys;
+use super::numbers;
 use super::sent_add::SentAdd;
-use crate::{Client, Push, parse};
+use crate::{Client, Push};
 use bytes::BytesMut;
 use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind, Job, JobState, random_uuid};
 use onceover_wire::json::write_json;
@@ -125,8 +126,8 @@ impl Transfer<'_> {
                 return Err(rejection.clone().into_write_error());
             }
         };
-        let id = parse::string(&ids[2]).unwrap_or_default();
-        self.former_owners.extend(parse::string(&ids[0]).filter(|owner| *owner != placeholder));
+        let id = numbers::to_text(&ids[2]).unwrap_or_default();
+        self.former_owners.extend(numbers::to_text(&ids[0]).filter(|owner| *owner != placeholder));
         let was_owner = self.former_owners.contains(&id);
         let sent_at = sent.now;
         let mut added = sent.into_result(id, false).await;
@@ -152,6 +153,7 @@ impl Transfer<'_> {
         push.fields["cmd"] = Value::Null;
         push.fields["queue"] = Value::Null;
         push.fields["customId"] = push.fields["jobId"].take();
+        let key = if push.fields["uniqueKey"].is_number() { push.fields["uniqueKey"].clone() } else { self.key.into() };
         let mut frame = BytesMut::new();
         let mut command = MapWriter::begin(&mut frame);
         command.str("cmd", "PUSHB");
@@ -163,7 +165,7 @@ impl Transfer<'_> {
             // A placeholder that remains expires before it is due, so it never runs.
             let add = json!({
                 "name": PLACEHOLDER, "data": {}, "customId": placeholder, "ttl": 1, "delay": PLACEHOLDER_TTL_MS,
-                "uniqueKey": self.key, "dedup": { "extend": extend, "ttl": key_ttl },
+                "uniqueKey": key, "dedup": { "extend": extend, "ttl": key_ttl },
             });
             write_json(jobs, &add);
         }

@@ -1,0 +1,68 @@
+"""A program can send a key as a number, and to bunqueue also a job ID. bunqueue keeps those apart from the same digits in a string."""
+import pytest
+
+from attach.bunqueue_servers import Server
+from conformance.drivers import HOUR, BullMq, Bunqueue, Onceover, Protocol
+from conformance.test_saved_jobs import copies, in_queue, rows, run, undo
+from kit.assertions import same
+
+pytestmark = pytest.mark.usefixtures("shared_files")
+
+
+class InMemory(Bunqueue):
+    """Lists jobs with the types that their adds had. With SQLite, the lists have strings."""
+
+    def __init__(self, stack):
+        self.server = Server()
+        self.server.storage = {}
+        stack.enter_context(self.server)
+        Protocol.__init__(self, self.server.wire, self.server.port)
+
+
+MEMORY = pytest.param((InMemory,), id="bunqueue-memory")
+SERVERS = [MEMORY, pytest.param((Bunqueue,), id="bunqueue"), pytest.param((Onceover,), id="onceover"), pytest.param((BullMq, "bullmq6"), id="bullmq")]
+
+
+def is_blocked(t, text):
+    return rows(*in_queue(t, "why", text))[0]["blocked"]
+
+
+# JavaScript sends the larger number as a float.
+@pytest.mark.parametrize("key", [77, 1e12])
+@pytest.mark.parametrize("server", SERVERS)
+def test_a_key_is_listed_and_released(t, key):
+    text = str(int(key))
+    owner = t.server.add("q", key=key)
+    same(t.server.add("q", key=key), owner)
+    same([(row["key"], row["owner"]) for row in rows(*in_queue(t, "keys"))], [(text, owner)])
+    assert is_blocked(t, text)
+    same(rows(*in_queue(t, "add", "--key", text, "--data", "{}", "--yes"))[0]["job"], owner)
+    run(*in_queue(t, "release", text, "--yes"))
+    assert t.server.add("q", key=key) != owner
+
+
+@pytest.mark.parametrize("server", SERVERS)
+def test_a_job_comes_back_with_its_key(t):
+    job = t.server.add("q", key=77)
+    [restored] = undo(run(*in_queue(t, "remove", job, "--yes")).stderr)
+    same(t.server.add("q", key=77), restored["job"])
+
+
+@pytest.mark.parametrize("server", SERVERS)
+def test_a_replay_saves_the_job_that_it_replaces(t):
+    older = t.server.add_in_state("q", "completed", data={"v": "older"}, key=77, replace=True)
+    newer = t.server.add("q", {"v": "newer"}, key=77, replace=True, delay=HOUR)
+    [replay] = rows(*in_queue(t, "replay", older, "--yes"))
+    same((replay["decision"], t.server.state("q", newer), t.server.owner("q", 77)), ("replaced", None, replay["job"]))
+    assert {"v": "newer"} in [copy["data"] for copy in copies(t.address)]
+
+
+@pytest.mark.parametrize("server", [MEMORY])
+def test_a_job_id_is_listed_and_its_job_comes_back(t):
+    same(t.server.add("q", {"v": 1}, jobId=42, key="k"), 42)
+    same([row["id"] for row in rows(*in_queue(t, "jobs"))], ["42"])
+    same([is_blocked(t, text) for text in ("42", "k", "43")], [True, True, False])
+    removal = run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr
+    same(t.server.state("q", 42), None)
+    undo(removal)
+    same(t.server.data("q", 42), {"v": 1})
