@@ -231,3 +231,27 @@ def test_a_payload_that_the_add_log_lacks_is_never_returned_as_text(broker, queu
     assert (data["text"], data["complete"], data["bytes"] >= 1_000_000) == ("", False, True)
     with pytest.raises(HTTPError, match="404"):
         broker.rpc({"type": "addData", "seq": seq, "plain": True})
+
+
+@on("bullmq")
+def test_an_erasure_covers_only_one_of_the_queues_with_a_name(t):
+    for prefix in ("bull", "shop", "eu:shop"):
+        t.server.program.ask("send", t.server.package, prefix, "mail", name="ship", data={}, options={})
+        run("remove", t.address, "--queue", f"{prefix}:mail", "--all", "--state", "waiting", "--yes")
+    erase = ["jobs", t.address, "--removed", "--erase", "--yes", "--queue"]
+    contains(run(*erase, "mail", code=1).stderr, "Use `bull:mail` or `eu:shop:mail` or `shop:mail`")
+    run(*erase, "mail@bunqueue", code=3)
+    run(*erase, "shop:mail")
+    assert sorted(row["prefix"] for row in rows("jobs", t.address, "--removed")) == ["bull", "eu:shop"]
+
+
+def test_an_erasure_covers_only_one_library_of_a_broker(broker):
+    address = f"bunqueue://127.0.0.1:{broker.port}"
+    run("add", f"redis://127.0.0.1:{broker.port}", "mail", "--data", "{}", "--yes")
+    run("add", address, "mail@bunqueue", "--data", "{}", "--yes")
+    queues = ["mail@bullmq", "mail@bunqueue"]
+    for queue in queues:
+        run("remove", address, "--queue", queue, "--all", "--state", "waiting", "--yes")
+    erase = ["jobs", address, "--removed", "--erase", "--yes", "--queue"]
+    contains(run(*erase, "mail", code=1).stderr, *queues)
+    assert [rows(*erase, queue) for queue in queues] == [[{"erased": 1}]] * 2

@@ -6,14 +6,14 @@ use crate::recorder::Recorder;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, removed, secret_note};
 use onceover_actions::adds::{self, AddReport};
 use onceover_actions::saved::{self, BringBack, Erasure, LocalReplay, storage, text};
-use onceover_activity::saved::{Archive, SavedJobs, Selection};
+use onceover_activity::saved::{Archive, SavedJobs, SavedQueue, Selection};
 use onceover_args::client::Operation;
 use onceover_args::saved::{LocalReplayOptions, RemovedJob, SavedOptions};
-use onceover_backend::{Backend, Deletions, Error, ErrorKind, Guarded, Job, System};
+use onceover_backend::{Backend, Deletions, Error, ErrorKind, Guarded, Job, NameMatch, QueueSystem, System};
 use onceover_broker::common::config::default_data_folder;
 use onceover_connect::{AllQueues, ServerUrl};
 use onceover_terminal as terminal;
-use onceover_views::text::words::count;
+use onceover_views::text::words::{code, count};
 use onceover_views::text::{plural, shell, visible};
 use serde_json::json;
 use std::sync::Arc;
@@ -169,17 +169,47 @@ fn print_add(json: bool, job: &Job, report: &AddReport) {
     print_result(json, &job.queue.in_json(row));
 }
 
+/// Returns the queue whose copies an erasure selects. Unlike a list, an erasure never covers several queues that share a name.
+fn erased_queue(archive: &Archive, selection: &Selection, typed: &str) -> Result<String, Error> {
+    let queues = saved::queues_with_copies(archive, selection)?;
+    if queues.len() <= 1 {
+        return Ok(queues.first().map_or_else(|| typed.to_owned(), ToString::to_string));
+    }
+    let mut names = Vec::new();
+    for queue in queues {
+        let is_bunqueue = queue.prefix.is_none() && saved::system_of(&queue) == QueueSystem::Bunqueue;
+        names.push(code(&if is_bunqueue { format!("{queue}@bunqueue") } else { queue.to_string() }));
+    }
+    let message = format!(
+        "Nothing was erased. More than one queue named {} has saved copies. Use {}.",
+        code(typed),
+        names.join(" or ")
+    );
+    Err(Error::new(ErrorKind::InvalidInput, message))
+}
+
 pub fn erase(
     server: &AllQueues,
     archive: &Archive,
     args: SavedOptions,
     recorder: Option<&Recorder>,
 ) -> Result<u8, Error> {
-    let selection = Selection { id: args.id, change: args.change, ..saved::select(archive, args.queue.as_deref())? };
+    let mut selection =
+        Selection { id: args.id, change: args.change, ..saved::select(archive, args.queue.as_deref())? };
+    // `shop:mail` is also the end of `eu:shop:mail`.
+    let is_exact = |queue: &SavedQueue| {
+        args.queue.as_ref().and_then(|typed| queue.name.match_name(typed)) == Some(NameMatch::Qualified)
+    };
+    if selection.queues.iter().any(is_exact) {
+        selection.queues.retain(is_exact);
+    }
     let Erasure { selection, jobs, note: remaining, is_ambiguous, is_unverified, warning } =
         Erasure::plan(archive, selection)?;
     let is_named = args.queue.is_some() || selection.id.is_some() || selection.change.is_some();
-    let queue = args.queue.map(|queue| format!("{} on ", visible(&queue))).unwrap_or_default();
+    let queue = match &args.queue {
+        Some(typed) => format!("{} on ", visible(&erased_queue(archive, &selection, typed)?)),
+        None => String::new(),
+    };
     note(format!("{} from {queue}{} will be erased from this computer.", plural(jobs, "saved job"), server.title()));
     remaining.iter().for_each(note);
     warning.inspect(|warning| terminal::warn(warning));
@@ -198,10 +228,8 @@ pub fn erase(
         return Ok(FAILURE);
     }
     if let Some(recorder) = recorder {
-        if let [first, others @ ..] = &selection.queues[..]
-            && others.iter().all(|other| other.name == first.name)
-        {
-            recorder.resolve_queue(&first.name);
+        if let [queue] = Vec::from_iter(&saved::queues_with_copies(archive, &selection)?)[..] {
+            recorder.resolve_queue(queue);
         }
         recorder.start();
     }

@@ -2,9 +2,10 @@
 
 use super::{select, storage, with_name};
 use onceover_activity::saved::{Archive, Selection};
-use onceover_backend::Result;
+use onceover_backend::{QueueName, Result};
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::words::code;
+use std::collections::BTreeSet;
 
 const NO_JOB: &str = "No saved jobs were found. Check the address, the queue and the ID. A job has no copy if it could not be saved, or \
     if its copy was erased or has expired after 7 days. If the server has a new address, find the change with `onceoverd activity`, \
@@ -47,18 +48,21 @@ pub fn explain_missing(archive: &Archive, selection: &Selection) -> Result<Optio
     Ok(Some(text.to_owned()))
 }
 
-/// Names this server's queues that have copies, for a queue name that selects none.
-pub fn suggest_other_queues(archive: &Archive) -> Result<Option<String>> {
-    let mut names = Vec::new();
-    for queue in archive.queues().map_err(storage)? {
-        let name = code(&queue.name.short());
-        if names.len() < SAMPLE_ROWS
-            && !names.contains(&name)
-            && archive.count(&Selection { queues: vec![queue], ..Selection::default() }).map_err(storage)? > 0
-        {
-            names.push(name);
+/// Returns the queues in which a selection has copies.
+pub fn queues_with_copies(archive: &Archive, selection: &Selection) -> Result<BTreeSet<QueueName>> {
+    let mut names = BTreeSet::new();
+    for queue in &selection.queues {
+        if archive.count(&Selection { queues: vec![queue.clone()], ..selection.clone() }).map_err(storage)? > 0 {
+            names.insert(queue.name.clone());
         }
     }
+    Ok(names)
+}
+
+/// Names this server's queues that have copies, for a queue name that selects none.
+pub fn suggest_other_queues(archive: &Archive) -> Result<Option<String>> {
+    let queues = queues_with_copies(archive, &select(archive, None)?)?;
+    let names: Vec<String> = queues.iter().take(SAMPLE_ROWS).map(|queue| code(&queue.short())).collect();
     Ok((!names.is_empty()).then(|| format!("This queue has no saved copies. Others do, such as {}.", names.join(", "))))
 }
 

@@ -13,7 +13,7 @@ pub mod text;
 pub use bring_back::BringBack;
 pub use erase::Erasure;
 pub use local::{LocalReplay, local_queue};
-pub use missing::{explain_missing, suggest_other_address};
+pub use missing::{explain_missing, queues_with_copies, suggest_other_address};
 pub use progress::Progress;
 
 use onceover_activity::saved::{Archive, SavedJob, SavedQueue, Selection, ServerKey};
@@ -45,7 +45,9 @@ pub fn select(archive: &Archive, typed: Option<&str>) -> Result<Selection> {
 
 fn with_name(mut queues: Vec<SavedQueue>, typed: Option<&str>) -> Vec<SavedQueue> {
     if let Some(typed) = typed {
-        queues.retain(|queue| queue.name.match_name(typed).is_some() || QueueSystem::selects(typed, &queue.name.id()));
+        // Only the queues of an Onceover broker have local IDs, and those have no prefix.
+        let has_local_id = |name: &QueueName| name.prefix.is_none() && QueueSystem::selects(typed, &name.name);
+        queues.retain(|queue| queue.name.match_name(typed).is_some() || has_local_id(&queue.name));
     }
     queues
 }
