@@ -1,7 +1,7 @@
 //! Reads how a queue's recent runs have ended, from its events and from the jobs that it retains.
 
 use crate::layout::fields::{self, Record, Selection};
-use crate::layout::recent_events;
+use crate::layout::{job_id, recent_events};
 use crate::queues::timing::is_retained;
 use crate::transport::connection::Connection;
 use crate::transport::events::{Entry, EventKind};
@@ -9,7 +9,7 @@ use crate::transport::keyspace::Keyspace;
 use crate::transport::value::{number, scored};
 use onceover_backend::record::RunOutcome;
 use onceover_backend::runs::{EVIDENCE_MS, EndedRun, FAILED_SAMPLES, RunHistory, short_error};
-use onceover_backend::{Error, JobState, Queue};
+use onceover_backend::{Error, JobState, Queue, scripted};
 use redis::cmd;
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -55,15 +55,24 @@ pub async fn read(conn: &Connection, keyspace: &Keyspace, queue: &Queue, now: i6
     let keeps_completed =
         |job: &Record| job.text("opts").and_then(|json| json.parse().ok()).is_some_and(|options| is_retained(&options));
     let has_unfinished = queue.counts.iter().any(|(state, count)| state.is_unfinished() && *count > 0);
-    if !jobs.is_empty() && jobs.values().all(keeps_completed) {
-        history.unrecorded_until = None;
+    let are_retained = !jobs.is_empty() && jobs.values().all(keeps_completed);
+    let mut unbroken = None;
+    if !has_events && are_retained {
+        // Other adds can have `removeOnComplete`, which only a gap in the IDs shows.
+        if jobs.values().any(has_failed) && jobs.iter().all(|(id, job)| leaves_no_gap(id, job)) {
+            unbroken = Some(read_unbroken_ids(conn, keyspace).await?).filter(|unbroken| unbroken.ends_at_gap);
+        }
     } else if !has_events && (has_unfinished || !jobs.is_empty()) {
-        let unbroken = read_unbroken_ids(conn, keyspace).await?;
+        unbroken = Some(read_unbroken_ids(conn, keyspace).await?);
+    }
+    if let Some(UnbrokenIds { jobs: unbroken, .. }) = unbroken {
         let added_at =
             unbroken.iter().filter(|(_, job)| has_failed(job)).filter_map(|(_, job)| amount(job, "timestamp"));
         history.unrecorded_until = added_at.min().or(history.unrecorded_until);
         history.is_truncated |= unbroken.len() >= FAILED_SAMPLES;
         jobs.extend(unbroken);
+    } else if are_retained {
+        history.unrecorded_until = None;
     }
     explain(&mut history, &jobs, has_events);
     Ok(history)
@@ -138,21 +147,37 @@ fn has_failed(job: &Record) -> bool {
     job.get("failedReason").is_some()
 }
 
+/// Returns whether every add like this job's stores a job under the counter's next number. A custom ID or a duplicate skips one.
+fn leaves_no_gap(id: &str, job: &Record) -> bool {
+    let options = job.text("opts").and_then(|json| json.parse().ok());
+    job_id::is_from_counter(id, job) == Some(true)
+        && options.is_some_and(|options| scripted::parse_dedup(&options).is_none())
+}
+
+#[derive(Default)]
+struct UnbrokenIds {
+    /// Newest first.
+    jobs: Vec<(String, Record)>,
+    /// Whether the job before these is gone.
+    ends_at_gap: bool,
+}
+
 /// Reads the newest started jobs by their numbers, back to the first that is gone. No later one can have completed and been removed.
-async fn read_unbroken_ids(conn: &Connection, keyspace: &Keyspace) -> Result<Vec<(String, Record)>, Error> {
+async fn read_unbroken_ids(conn: &Connection, keyspace: &Keyspace) -> Result<UnbrokenIds, Error> {
     let mut commands = redis::Pipeline::new();
     commands.cmd("GET").arg(keyspace.key("id")).cmd("LLEN").arg(keyspace.key("wait"));
-    let [counter, waiting] = &conn.query(&commands).await?[..] else { return Ok(Vec::new()) };
+    let [counter, waiting] = &conn.query(&commands).await?[..] else { return Ok(UnbrokenIds::default()) };
     // A few of the waiting jobs may be retries.
     let unstarted = (number(waiting).unwrap_or(0) - JOBS_READ_MAX as i64 / 2).max(0);
     let mut numbers = (1..=number(counter).unwrap_or(0).saturating_sub(unstarted)).rev().take(FAILED_SAMPLES);
-    let mut unbroken = Vec::new();
+    let mut unbroken = UnbrokenIds::default();
     loop {
         let ids: Vec<String> = numbers.by_ref().take(JOBS_READ_MAX).map(|id| id.to_string()).collect();
         let mut jobs = read_jobs(conn, keyspace, ids.clone(), &["failedReason"]).await?;
         let batch: Vec<_> = ids.iter().map_while(|id| jobs.remove_entry(id)).collect();
         let is_last = batch.len() < JOBS_READ_MAX || !batch.iter().any(|(_, job)| has_failed(job));
-        unbroken.extend(batch);
+        unbroken.ends_at_gap = batch.len() < ids.len();
+        unbroken.jobs.extend(batch);
         if is_last {
             return Ok(unbroken);
         }
