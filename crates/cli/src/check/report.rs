@@ -12,8 +12,8 @@ use onceover_args::check::CheckOptions;
 use onceover_backend::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_TIME, metered, time_limit};
 use onceover_backend::runs::EVIDENCE_MS;
 use onceover_backend::{
-    Add, AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobIdScope, Key, KeyKind, Omission, Queue,
-    QueueIdentity, QueueName, QueueSystem, System,
+    AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobIdScope, Key, KeyKind, Omission, Queue, QueueIdentity,
+    QueueName, QueueSystem, System,
 };
 use onceover_connect::{AllQueues, ServerUrl};
 use onceover_views::rows::finding::{Code, Span};
@@ -298,7 +298,6 @@ impl Checker<'_> {
                     self.lines.record(add);
                 }
                 self.patterns.entry(add.queue.clone()).or_default().record_add(add, self.now);
-                self.record_blocked_add(add);
             }
             if self.scope.as_ref().is_some_and(|scope| scope.has_reached_start) {
                 break;
@@ -322,17 +321,6 @@ impl Checker<'_> {
             self.note(Weight::Missing, text);
         }
         Ok(())
-    }
-
-    /// Settles the doubt about a job ID. At a broker's Redis address, only the adds show what the ID has blocked.
-    fn record_blocked_add(&mut self, add: &Add) {
-        if let Some(id) = add.held_key.as_ref().filter(|key| key.kind == KeyKind::JobId && key.is_stuck())
-            && !add.existing_state.is_some_and(|state| state.is_unfinished())
-            && let Some(keys) = self.keys.get_mut(&id.queue)
-            && let Some(listed) = keys.get_mut(&(id.kind, id.key.clone()))
-        {
-            listed.duplicates = listed.duplicates.or(id.duplicates);
-        }
     }
 
     /// A broker stops listing a bunqueue queue that has no jobs, and a key can outlive its queue.

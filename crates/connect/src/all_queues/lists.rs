@@ -1,13 +1,14 @@
 //! Joins the lists of a broker's bunqueue queues and of its Redis databases.
 
 use super::AllQueues;
+use super::blocked_adds::WithBlockedAdds;
 use super::prefixes::MergedAdds;
 use onceover_backend::budget::BATCH_SIZE;
 use onceover_backend::other_libraries::Libraries;
 use onceover_backend::{
-    Add, AddsMode, Backend, Capabilities, Failing, Guarded, Job, JobDetail, JobField, JobIdScope, JobsQuery, Key,
-    KeyKind, Omission, Page, Pages, Queue, QueueName, QueueSystem, Result, Schedule, System, Verdict, async_trait,
-    scripted,
+    Add, AddsMode, Backend, Capabilities, Capability, Failing, Guarded, Job, JobDetail, JobField, JobIdScope,
+    JobsQuery, Key, KeyKind, Omission, Page, Pages, Queue, QueueName, QueueSystem, Result, Schedule, System, Verdict,
+    async_trait, scripted,
 };
 use onceover_backend_bunqueue::{Client, parse};
 use std::collections::{BTreeMap, BTreeSet};
@@ -72,7 +73,11 @@ impl Backend for AllQueues {
     fn scan_keys(&self, queue: Option<&str>, scope: JobIdScope) -> Box<dyn Pages<Key>> {
         if self.client.is_none() {
             // A scan of Redis keys covers every prefix by itself.
-            return self.main.scan_keys(queue, scope);
+            let keys = self.main.scan_keys(queue, scope);
+            if self.capabilities().supports(Capability::AddClient) {
+                return Box::new(WithBlockedAdds::new(keys, self.adds(queue, AddsMode::Past)));
+            }
+            return keys;
         }
         let keys = self.chain(queue, Box::new(move |backend, queue| backend.scan_keys(queue, scope)));
         let Some(client) = self

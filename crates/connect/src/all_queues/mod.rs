@@ -2,6 +2,7 @@
 //!
 //! Those are read only through the host and port that the user gave, so a token never goes anywhere else.
 
+mod blocked_adds;
 mod lists;
 mod prefixes;
 mod records;
