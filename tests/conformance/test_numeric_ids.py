@@ -53,6 +53,15 @@ def test_the_id_of_a_failed_job_may_be_stuck_only_if_it_is_custom(t):
     same([why(t, job) == "Job ID may be stuck" for job in (*custom, generated)], [True, True, True, False])
 
 
+@pytest.mark.parametrize("server", [BULLMQ])
+def test_why_says_that_a_generated_id_would_block_an_add(t):
+    job = t.server.add("q")
+    for text, is_taken in ((job, True), ("900", False)):
+        same("ignore the add" in " ".join(run(*in_queue(t, "why", text)).stdout.split()), is_taken)
+    t.server.add("q", jobId=job)
+    same(len(rows(*in_queue(t, "jobs"))), 1)
+
+
 @pytest.mark.parametrize("server", [BULL])
 def test_check_says_that_it_cannot_judge_the_ids_of_completed_jobs(t):
     note = "IDs of completed jobs were not checked"

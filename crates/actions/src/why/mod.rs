@@ -212,9 +212,12 @@ impl Facts {
         let is_number = self.text.bytes().all(|byte| byte.is_ascii_digit());
         let is_in_use = is_custom || (is_number && has_blocked);
         if let Some(reason) = self.system.job_id_rejection(&self.text).filter(|_| !is_in_use) {
-            return Some(format!(
-                "Do not use it as `jobId`: {system} for Node.js rejects the add, because the ID {reason}."
-            ));
+            let mut text =
+                format!("Do not use it as `jobId`: {system} for Node.js rejects the add, because the ID {reason}.");
+            if is_number && self.job_id.is_some() {
+                text += " BullMQ 4 and the Python client accept the ID, but ignore the add, because a job has it as its generated ID.";
+            }
+            return Some(text);
         }
         (self.system.is_reserved_job_id(&self.text) && self.job_id.is_none()).then(|| {
             format!("Do not use it as `jobId`: {system} can store the queue's own data under that name, and then ignores the add.")
