@@ -1,8 +1,10 @@
 """The add log has every call that a library has sent."""
+import shlex
+
 import pytest
 
 from attach.servers import Redis, onceoverd, rows
-from kit.assertions import contains, same
+from kit.assertions import contains, same, until
 from kit.broker import Broker
 from record.programs import LIBRARIES, address, job, play
 
@@ -41,6 +43,10 @@ def test_an_overwritten_job_is_reported_and_kept(broker, library):
     contains(adds[2]["why"], "overwrote")
     same([row["warn"] for row in broker.rpc({"type": "adds", "limit": 9})["rows"]], [True, False, False])
     same(job(broker, "3", "--removed")["data"], {"invoice": 3})
+    [finding] = rows("check", address(broker), "--ignore", "no-workers")
+    same([finding[field] for field in ("code", "severity", "count", "example")], ["lost-change", "warning", 1, "3"])
+    contains(onceoverd(*shlex.split(finding["command"])[1:])[1], '{"invoice":3}')
+    until("the alert is active", lambda: "lost-change" in [alert["code"] for alert in broker.rpc({"type": "alerts"})["active"]])
 
 
 @pytest.mark.parametrize("library", ["bullmq5", "bullmq6"])

@@ -7,6 +7,7 @@ mod edits;
 pub mod ids;
 mod judge;
 mod keys;
+pub mod overwritten;
 mod parents;
 mod queue;
 mod repeats;
@@ -26,6 +27,7 @@ use onceover_backend::runs::{EVIDENCE_MS, EndedRun, RunHistory};
 use onceover_backend::{Add, Backend, BoxFuture, Job, JobState, JobsQuery, Queue, Result, Schedule};
 use onceover_views::rows::finding::{Code, Finding, NextStep, Span};
 use onceover_views::text::words::{code, plural};
+use overwritten::OverwrittenJobs;
 use repeats::Repeats;
 use streaks::Streaks;
 use thrown::ThrownAdds;
@@ -41,6 +43,7 @@ pub struct Patterns {
     pub thrown: ThrownAdds,
     adds: AddPatterns,
     edits: LateEdits,
+    overwritten: OverwrittenJobs,
     repeats: Repeats,
     streaks: Streaks,
     logged_runs: Vec<EndedRun>,
@@ -124,6 +127,7 @@ impl Patterns {
         }
         if now.saturating_sub(add.at) <= EVIDENCE_MS && add.schedule.is_none() && add.fault.is_none() {
             self.adds.record(add);
+            self.overwritten.record(add);
             self.thrown.record(add);
             self.streaks.record(add);
             self.repeats.record_add(add);
@@ -151,6 +155,7 @@ impl Patterns {
             found.findings = self.adds.finish(backend, &name, self.lacks_adds, is_partial).await?;
             found.findings.extend(self.repeats.finish(backend, &name, sets, is_partial).await?);
             found.findings.extend(self.edits.finish(self.lacks_adds));
+            found.findings.extend(self.overwritten.finish(self.lacks_adds));
             found.findings.extend(far_jobs);
             found.findings.extend(self.thrown.finish(self.lacks_adds));
             found.streaks = self.streaks.finish(backend, &name, &found.history.runs).await?;

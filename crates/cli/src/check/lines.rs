@@ -2,7 +2,7 @@
 
 use super::rows::Row;
 use onceover_actions::patterns::thrown::thrown_at;
-use onceover_actions::patterns::{FAR_FUTURE_MS, ids};
+use onceover_actions::patterns::{FAR_FUTURE_MS, ids, overwritten};
 use onceover_backend::status::AddStatus;
 use onceover_backend::trace::CallSite;
 use onceover_backend::{Add, Decision, QueueName, hash_of};
@@ -61,6 +61,7 @@ fn is_involved(finding: &Finding, add: &Add) -> bool {
         Code::ThrownAdd => thrown_at(add).is_some_and(|line| has_pattern(finding, &line)),
         Code::MissingValue => names().any(|name| ids::missing_value(name).is_some() && fits(name)),
         Code::LostChange if finding.pattern.is_none() => add.trace.late_edit_at.is_some(),
+        Code::LostChange if overwritten::has_overwritten_work(add) => has_pattern(finding, overwritten::PATTERN),
         Code::LostChange => {
             let is_too_late = add.decision == Decision::ExistingJobId || add.is_late() == Some(true);
             add.has_lost_change() && is_too_late && names().any(fits)
