@@ -86,7 +86,8 @@ EXTENDED = [
     Stage("composer", "Writing, previewing and sending an add in the UI", files("browser", "composer")),
     Stage("lists", "Filters, selection and bulk actions in long lists", files("browser", "lists current_row confirmations drawers job_list")),
     Stage("conformance", "The same cases pass on BullMQ, Bull, a cluster, a Sentinel, bunqueue and a remote Onceover",
-          files("conformance", "conformance consequences expected_state filters search plans server_identity why why_mixed numeric_ids bull_evidence")),
+          files("conformance", "conformance consequences expected_state filters search plans server_identity why why_mixed "
+                "numeric_ids bull_evidence")),
     Stage("ratelimit", "A move waits for bunqueue's rate limit", files("attach", "move_rate_limit")),
     Stage("install", "The web UI builds from a clean checkout, and the packaged programs show an add", files("install", "install"),
           programs=BOTH_PROGRAMS),
