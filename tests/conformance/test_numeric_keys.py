@@ -4,7 +4,7 @@ import pytest
 from attach.bunqueue_servers import Server
 from conformance.drivers import HOUR, BullMq, Bunqueue, Onceover, Protocol
 from conformance.test_saved_jobs import copies, in_queue, rows, run, undo
-from kit.assertions import same
+from kit.assertions import contains, same
 
 pytestmark = pytest.mark.usefixtures("shared_files")
 
@@ -20,7 +20,8 @@ class InMemory(Bunqueue):
 
 
 MEMORY = pytest.param((InMemory,), id="bunqueue-memory")
-SERVERS = [MEMORY, pytest.param((Bunqueue,), id="bunqueue"), pytest.param((Onceover,), id="onceover"), pytest.param((BullMq, "bullmq6"), id="bullmq")]
+SQLITE = pytest.param((Bunqueue,), id="bunqueue")
+SERVERS = [MEMORY, SQLITE, pytest.param((Onceover,), id="onceover"), pytest.param((BullMq, "bullmq6"), id="bullmq")]
 
 
 def is_blocked(t, text):
@@ -57,7 +58,7 @@ def test_a_replay_saves_the_job_that_it_replaces(t):
     assert {"v": "newer"} in [copy["data"] for copy in copies(t.address)]
 
 
-@pytest.mark.parametrize("server", [MEMORY])
+@pytest.mark.parametrize("server", [MEMORY, SQLITE])
 def test_a_job_id_is_listed_and_its_job_comes_back(t):
     same(t.server.add("q", {"v": 1}, jobId=42, key="k"), 42)
     same([row["id"] for row in rows(*in_queue(t, "jobs"))], ["42"])
@@ -65,4 +66,26 @@ def test_a_job_id_is_listed_and_its_job_comes_back(t):
     removal = run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr
     same(t.server.state("q", 42), None)
     undo(removal)
-    same(t.server.data("q", 42), {"v": 1})
+    same([row["data"] for row in rows(*in_queue(t, "jobs"))], [{"v": 1}])
+
+
+@pytest.mark.parametrize("server", [MEMORY, SQLITE])
+def test_the_key_of_a_job_with_a_numeric_id_is_released_and_replaced(t):
+    t.server.add("q", jobId=43, key="released")
+    run(*in_queue(t, "release", "released", "--yes"))
+    assert t.server.add("q", key="released") != 43
+    t.server.add("q", {"v": "replaced"}, jobId=44, key="replaced")
+    run(*in_queue(t, "add", "--key", "replaced", "--replace", "--data", "{}", "--yes"))
+    same(t.server.state("q", 44), None)
+    assert {"v": "replaced"} in [copy["data"] for copy in copies(t.address)]
+
+
+@pytest.mark.parametrize("ids", [("45", 45), (46, "46")])
+@pytest.mark.parametrize("server", [SQLITE])
+def test_jobs_that_share_a_database_row_are_not_removed(t, ids):
+    """The first case also arises if a program repeats a numeric ID after a restart of the server."""
+    for number, job in enumerate(ids):
+        t.server.add("q", {"v": number}, jobId=job)
+    done = run(*in_queue(t, "remove", ids[0], "--yes"), code=3)
+    contains(" ".join(done.stderr.split()), "Two jobs have this ID")
+    same([t.server.data("q", job) for job in ids], [{"v": 0}, {"v": 1}])

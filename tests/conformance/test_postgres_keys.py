@@ -171,3 +171,21 @@ def test_a_finished_job_does_not_keep_a_schedule_from_moving(t, broker):
         wire.call("Cron", name="n", queue="q", data={}, repeatEvery=HOUR)
     move(broker, t.address)
     assert t.server.wire.call("CronGet", name="n")["ok"]
+
+
+def test_a_job_with_a_numeric_id_is_replaced_and_comes_back(t):
+    t.server.add("q", {"v": "first"}, jobId=101, key="k", replace=True)
+    [back] = undo(run(*in_queue(t, "remove", "101", "--yes")).stderr)
+    assert (back["decision"], back["job"]) == ("created", "101")
+    t.server.add("q", {"v": "second"}, jobId=102, key="k", replace=True)
+    [back] = undo(run(*in_queue(t, *ADD, "--yes")).stderr)
+    assert (back["decision"], back["job"]) == ("replaced", "102")
+    assert [row["data"] for row in rows(*in_queue(t, "jobs"))] == [{"v": "second"}]
+    run(*in_queue(t, "release", "k", "--yes"))
+    assert str(real_owner(t)) != "102"
+
+
+def test_a_job_whose_id_is_a_string_of_digits_is_removed(t):
+    t.server.add("q", jobId="103")
+    run(*in_queue(t, "remove", "103", "--yes"))
+    assert t.server.state("q", "103") is None

@@ -1,7 +1,7 @@
 //! Releases keys, and changes jobs and queues. Each change is checked against a recent read, because only a removal on an Onceover
 //! broker can be conditional.
 
-use crate::bunqueue::{keys, last_read};
+use crate::bunqueue::{keys, last_read, numbers};
 use crate::checked::{self, Checkpoint};
 use crate::connection::Command;
 use crate::group::GROUP_SIZE;
@@ -76,7 +76,12 @@ impl Client {
             JobState::Gone => {
                 json!({ "cmd": "RemoveDeduplicationKey", "queue": key.queue.name, "deduplicationId": key.key })
             }
-            _ => json!({ "cmd": "RemoveJobDeduplicationKey", "id": owner.id }),
+            _ => {
+                let Some(id) = self.held_id(&owner.id).await? else {
+                    return Ok(Outcome::Refused(numbers::SHARED_ID.to_owned()));
+                };
+                json!({ "cmd": "RemoveJobDeduplicationKey", "id": id })
+            }
         };
         // A lost connection shows only when it is used.
         self.now().await?;
@@ -158,9 +163,12 @@ impl Client {
     }
 
     async fn change_job(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
-        let (record, version) = interrupt::cancelable(self.versioned_record(&job.id)).await?;
+        let (mut record, version) = interrupt::cancelable(self.versioned_record(&job.id)).await?;
+        let held_id = interrupt::cancelable(numbers::held_id(self, &record)).await?;
         let checkpoint = self.connection.checkpoint();
         let Some(checked) = unchanged_job(self.kind, job, &record, change) else { return Ok(Outcome::Stale) };
+        let Some(held_id) = held_id else { return Ok(Outcome::Refused(numbers::SHARED_ID.to_owned())) };
+        record["id"] = held_id;
         if change == JobChange::Remove && self.has_waiting_parent(&record).await? {
             return Ok(Refusal::Awaited.into());
         }

@@ -3,7 +3,8 @@
 //! The user edits JSON with sorted fields, in which binary data and dates are strings. The stored payload supplies the order of the
 //! fields, and the original form of every value that was not edited.
 
-use crate::packed::PackedRecord;
+use crate::bunqueue::numbers;
+use crate::packed::{PackedRecord, pack};
 use crate::{Client, ServerKind, checked, parse};
 use bytes::BytesMut;
 use onceover_backend::exact_json::find_long_decimal;
@@ -31,6 +32,9 @@ impl Client {
         let Some(PackedRecord { record, data: stored, .. }) = self.packed_record(&job.id).await? else {
             return Ok(Outcome::Stale);
         };
+        let Some(id) = numbers::held_id(self, &record).await? else {
+            return Ok(Outcome::Refused(numbers::SHARED_ID.to_owned()));
+        };
         let checkpoint = self.connection.checkpoint();
         self.evict(&job.id);
         if parse::job(&record).is_none_or(|current| current.version != job.version || current.data != job.data) {
@@ -39,7 +43,7 @@ impl Client {
         let mut command = BytesMut::new();
         let mut map = MapWriter::begin(&mut command);
         map.str("cmd", "Update");
-        map.str("id", &job.id);
+        map.raw("id", &pack(&id));
         if job.state == JobState::Failed {
             map.bool("failed", true);
         }

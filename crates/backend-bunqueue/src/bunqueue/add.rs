@@ -41,7 +41,8 @@ pub(super) async fn read_job(client: &Client, id: &str) -> Result<Option<Job>, E
 
 /// Releases the key of `owner`. Returns false if the job is gone, or a newer job has its ID.
 pub(super) async fn release_key_of(client: &Client, owner: &Job) -> Result<bool, Error> {
-    let command = json!({ "cmd": "RemoveJobDeduplicationKey", "id": owner.id });
+    let Some(id) = client.held_id(&owner.id).await? else { return Ok(false) };
+    let command = json!({ "cmd": "RemoveJobDeduplicationKey", "id": id });
     checked::retry(|| async {
         let current = read_job(client, &owner.id).await?;
         let checkpoint = client.connection().checkpoint();

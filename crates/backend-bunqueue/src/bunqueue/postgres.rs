@@ -58,8 +58,9 @@ pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Optio
             json!({ "cmd": "GetJobs", "queue": queue, "state": UNFINISHED, "offset": offset, "limit": limit, "asc": false })
         };
         let page = client.connection().query_page(&mut size, request).await?;
-        let jobs =
-            parse::rows(&page.response["jobs"], |job| Some((parse::string(&job["id"])?, job["uniqueKey"] == key)))?;
+        let jobs = parse::rows(&page.response["jobs"], |job| {
+            Some((super::numbers::to_text(&job["id"])?, job["uniqueKey"] == key))
+        })?;
         for (id, has_key) in &jobs {
             if *has_key && let Some(owner) = read_if_owner(client, id, key).await? {
                 return Ok(Some(owner));

@@ -3,7 +3,7 @@
 
 use super::add::{is_replaceable, may_delete, read_job, release_key_of};
 use super::sent_add::SentAdd;
-use super::{keys, last_read};
+use super::{keys, last_read, numbers};
 use crate::push::push_result;
 use crate::{Client, Push, checked, parse};
 use onceover_backend::saved::LateCopy;
@@ -89,7 +89,7 @@ async fn remove(client: &Client, request: &AddRequest, owner: &Job) -> Result<bo
         return Ok(false);
     };
     let checkpoint = client.connection().checkpoint();
-    let cancel = json!({ "cmd": "Cancel", "id": owner.id });
+    let cancel = json!({ "cmd": "Cancel", "id": record["id"] });
     let Err(rejection) = last_read::remove(client, checkpoint, &current, &record, &cancel).await? else {
         return Ok(true);
     };
@@ -120,7 +120,7 @@ async fn add_plain(client: &Client, request: &AddRequest) -> Result<PlainAdd, Er
     };
     push.fields["timestamp"] = timestamp.into();
     let Some(sent) = SentAdd::send(client, request, &push.encode()).await? else { return Ok(PlainAdd::IdTaken) };
-    let id = parse::string(&push_result(sent.response.clone())?.unwrap_or_default()["id"]).unwrap_or_default();
+    let id = numbers::to_text(&push_result(sent.response.clone())?.unwrap_or_default()["id"]).unwrap_or_default();
     let late = sent.into_late_copy().await.map(Box::new);
     let unconfirmed = |_| Error::unconfirmed(&client.connection().endpoint());
     let record = client.record(&id).await.map_err(unconfirmed)?.unwrap_or_default();
