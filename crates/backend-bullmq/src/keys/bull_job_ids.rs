@@ -6,7 +6,7 @@ use crate::transport::keyspace::Keyspace;
 use onceover_backend::{
     Backend, Error, ErrorKind, JobState, Key, KeyKind, Omission, Owner, Page, Pages, Verdict, async_trait,
 };
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 /// A key list that continues with the job IDs of each Bull queue as soon as the queue has been detected.
 pub struct KeysWithJobIds {
@@ -15,7 +15,8 @@ pub struct KeysWithJobIds {
     keys: Box<dyn Pages<Key>>,
     is_at_end: bool,
     progress: (u64, Option<u64>),
-    checked: HashSet<Keyspace>,
+    /// The IDs that were known when each queue was detected. Another list can record more at any time.
+    blocking_ids: BTreeMap<Keyspace, HashSet<String>>,
     pending: BTreeSet<Keyspace>,
     omissions: Vec<Omission>,
 }
@@ -28,7 +29,7 @@ impl KeysWithJobIds {
             keys,
             is_at_end: false,
             progress: (0, None),
-            checked: HashSet::new(),
+            blocking_ids: BTreeMap::new(),
             pending: BTreeSet::new(),
             omissions: Vec::new(),
         }
@@ -42,13 +43,20 @@ impl KeysWithJobIds {
         self.progress = (scanned, total);
         let mut memory = self.backend.bull.lock();
         rows.iter().filter(|key| queues.contains(&Keyspace::from(&key.queue))).for_each(|key| memory.record_key(key));
-        rows.retain(|row| row.kind == KeyKind::Key || !memory.is_blocking_id(row));
-        self.pending.extend(queues.into_iter().filter(|queue| !self.checked.contains(queue)));
+        for queue in queues {
+            if !self.blocking_ids.contains_key(&queue) {
+                self.blocking_ids.insert(queue.clone(), memory.blocking_ids(&queue));
+                self.pending.insert(queue);
+            }
+        }
+        let is_listed_later =
+            |row: &Key| self.blocking_ids.get(&Keyspace::from(&row.queue)).is_some_and(|ids| ids.contains(&row.key));
+        rows.retain(|row| row.kind == KeyKind::Key || !is_listed_later(row));
         Ok(rows)
     }
 
     async fn read_job_ids(&mut self, keyspace: &Keyspace) -> Result<Vec<Key>, Error> {
-        let ids = self.backend.bull.lock().blocking_ids(keyspace);
+        let ids = self.blocking_ids.get(keyspace).cloned().unwrap_or_default();
         let row = |id| Key::job_id(keyspace.queue(), Owner::new(id, JobState::Failed), 0);
         let rows = self.backend.refresh_keys(&ids.into_iter().map(row).collect::<Vec<_>>()).await?;
         Ok(rows.into_iter().flatten().filter(|row| row.verdict() == Verdict::Retained).collect())
@@ -81,7 +89,6 @@ impl Pages<Key> for KeysWithJobIds {
             Ok(rows) => rows,
         };
         self.pending.remove(&keyspace);
-        self.checked.insert(keyspace);
         Ok(Some(self.page(rows)))
     }
 

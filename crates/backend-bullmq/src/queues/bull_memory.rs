@@ -24,11 +24,7 @@ impl Memory {
         self.blocking_ids.insert((keyspace.clone(), id.to_owned()));
     }
 
-    pub fn is_blocking_id(&self, id: &Key) -> bool {
-        self.blocking_ids.contains(&(Keyspace::from(&id.queue), id.key.clone()))
-    }
-
-    pub fn blocking_ids(&self, keyspace: &Keyspace) -> Vec<String> {
+    pub fn blocking_ids(&self, keyspace: &Keyspace) -> HashSet<String> {
         self.blocking_ids.iter().filter(|(queue, _)| queue == keyspace).map(|(_, id)| id.clone()).collect()
     }
 
