@@ -45,7 +45,8 @@ def test_an_overwritten_job_is_reported_and_kept(broker, library):
     same(job(broker, "3", "--removed")["data"], {"invoice": 3})
     [finding] = rows("check", address(broker), "--ignore", "no-workers")
     same([finding[field] for field in ("code", "severity", "count", "example")], ["lost-change", "warning", 1, "3"])
-    contains(onceoverd(*shlex.split(finding["command"])[1:])[1], '{"invoice":3}')
+    same([add["data"] for add in rows(*shlex.split(finding["command"])[1:])], [{"invoice": 3}, {"newsletter": "b"}])
+    assert "--add" not in onceoverd("replay", address(broker), "--queue", "work", "--removed", "3", "--yes")[2]
     until("the alert is active", lambda: "lost-change" in [alert["code"] for alert in broker.rpc({"type": "alerts"})["active"]])
 
 

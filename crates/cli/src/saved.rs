@@ -129,6 +129,8 @@ pub async fn bring_back(
         if plan.already_back + plan.left_out() == 0
             && let Some(id) = &args.id
             && let Ok((named, _)) = server.for_change(queue).await
+            // An existing job is not the removed one that had its ID.
+            && let Ok(None) = named.backend.job(&named.queue, id).await
             && let Some(seq) = adds::replayable_creator(&named.backend, &named.queue, id, None).await
         {
             note(format!(

@@ -2,14 +2,12 @@
 
 use super::counted;
 use onceover_backend::{Add, JobState};
-use onceover_views::query::filter::quoted;
 use onceover_views::rows::finding::{Code, Finding, NextStep, Span};
 use onceover_views::text::words::code;
 
 /// Separates this finding from the queue's other lost changes.
 pub const PATTERN: &str = "jobId";
-const FIX: &str =
-    "Give custom job IDs a prefix, such as `order-42`. The payloads of the overwritten jobs are in the add log.";
+const FIX: &str = "Find the overwritten job's payload in the add log, and add it again with another ID. Give custom job IDs a prefix, such as `order-42`.";
 
 /// Returns whether an add overwrote a job whose work had not been done.
 pub fn has_overwritten_work(add: &Add) -> bool {
@@ -45,7 +43,7 @@ impl OverwrittenJobs {
             is_minimum,
             example: Some(newest.clone()),
             span: Span::of(self.jobs.iter().map(|(at, _)| *at)),
-            next: NextStep::Adds(quoted(newest)),
+            next: NextStep::Adds(format!("job:={newest}")),
             ..Finding::warning(Code::LostChange, problem, FIX)
         })
     }
