@@ -74,6 +74,8 @@ pub struct RunHistory {
     pub unrecorded_until: Option<i64>,
     /// Whether the queue has more recent runs than were read.
     pub is_truncated: bool,
+    /// Whether each new failure deletes the only record of an older one.
+    pub has_trimmed_failures: bool,
 }
 
 impl RunHistory {

@@ -200,6 +200,7 @@ impl Patterns {
         }
         if let Some(logged_since) = self.logged_runs.iter().map(|run| run.since).min() {
             history.unrecorded_until = history.unrecorded_until.map(|until| until.min(logged_since));
+            history.has_trimmed_failures = false;
             history.is_truncated |= self.lacks_adds || self.logged_runs.len() >= RUNS_MAX;
         }
         // The add log knows the most about each run, except for its progress.

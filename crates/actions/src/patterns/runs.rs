@@ -123,6 +123,13 @@ impl<'a> Attempts<'a> {
     }
 }
 
+/// Returns whether jobs are still failing, and the record of the first failure after the last completion may be gone.
+fn may_have_begun_earlier(attempts: &Attempts<'_>, facts: &Facts<'_>) -> bool {
+    facts.found.history.has_trimmed_failures
+        && attempts.failed_jobs >= facts.queue.count(JobState::Failed)
+        && attempts.runs.last().is_some_and(|last| !facts.is_too_long(last.at))
+}
+
 /// Applies the general rule to a queue whose `status` names no cause.
 pub fn no_completions(facts: &Facts<'_>, status: QueueStatus, judgment: &mut Judgment) {
     let history = &facts.found.history;
@@ -145,6 +152,13 @@ pub fn no_completions(facts: &Facts<'_>, status: QueueStatus, judgment: &mut Jud
                 describe(&all.runs)
             );
             judgment.doubt(Code::NoCompletions, Weight::Partial, text);
+        } else if may_have_begun_earlier(&all, facts) {
+            let text = format!(
+                "{} Cannot tell for how long jobs have been failing, because `removeOnFail` keeps only the newest.",
+                describe(&all.runs)
+            );
+            let weight = if all.is_outage() && completed_at.is_some() { Weight::Missing } else { Weight::Partial };
+            judgment.doubt(Code::NoCompletions, weight, text);
         } else if attempts.is_outage() && is_recent {
             let text = format!(
                 "{} The check will fail if no job completes within the maximum wait.",

@@ -11,6 +11,7 @@ use onceover_backend::record::RunOutcome;
 use onceover_backend::runs::{EVIDENCE_MS, EndedRun, FAILED_SAMPLES, RunHistory, short_error};
 use onceover_backend::{Error, JobState, Queue, scripted};
 use redis::cmd;
+use serde_json::Value;
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 /// The jobs in each state whose errors and counters are read.
@@ -55,14 +56,18 @@ pub async fn read(conn: &Connection, keyspace: &Keyspace, queue: &Queue, now: i6
     let keeps_completed =
         |job: &Record| job.text("opts").and_then(|json| json.parse().ok()).is_some_and(|options| is_retained(&options));
     let has_unfinished = queue.counts.iter().any(|(state, count)| state.is_unfinished() && *count > 0);
-    let are_retained = !jobs.is_empty() && jobs.values().all(keeps_completed);
+    let mut are_retained = !jobs.is_empty() && jobs.values().all(keeps_completed);
+    history.has_trimmed_failures = !has_events && jobs.values().any(|job| is_at_failed_limit(job, queue));
     let mut unbroken = None;
-    if !has_events && are_retained {
-        // Other adds can have `removeOnComplete`, which only a gap in the IDs shows.
-        if jobs.values().any(has_failed) && jobs.iter().all(|(id, job)| leaves_no_gap(id, job)) {
+    if !has_events && are_retained && jobs.values().any(has_failed) {
+        // Other adds can have `removeOnComplete`, which only the counter of adds shows.
+        if jobs.iter().all(|(id, job)| leaves_no_gap(id, job)) {
             unbroken = Some(read_unbroken_ids(conn, keyspace).await?).filter(|unbroken| unbroken.ends_at_gap);
+        } else if queue.count(JobState::Completed) == 0 {
+            let adds = number(&conn.query_one(cmd("GET").arg(keyspace.key("id"))).await?).unwrap_or(0);
+            are_retained = adds.unsigned_abs() <= queue.counts.values().sum();
         }
-    } else if !has_events && (has_unfinished || !jobs.is_empty()) {
+    } else if !has_events && !are_retained && (has_unfinished || !jobs.is_empty()) {
         unbroken = Some(read_unbroken_ids(conn, keyspace).await?);
     }
     if let Some(UnbrokenIds { jobs: unbroken, .. }) = unbroken {
@@ -145,6 +150,14 @@ fn amount(job: &Record, field: &str) -> Option<i64> {
 
 fn has_failed(job: &Record) -> bool {
     job.get("failedReason").is_some()
+}
+
+/// Returns whether a failed job's `removeOnFail` keeps no more failed jobs than the queue has.
+fn is_at_failed_limit(job: &Record, queue: &Queue) -> bool {
+    let Some(options) = job.text("opts").and_then(|json| json.parse::<Value>().ok()) else { return false };
+    let retention = &options["removeOnFail"];
+    let limit = retention.as_u64().or(retention["count"].as_u64());
+    has_failed(job) && limit.is_some_and(|limit| (1..=queue.count(JobState::Failed)).contains(&limit))
 }
 
 /// Returns whether every add like this job's stores a job under the counter's next number. A custom ID or a duplicate skips one.
