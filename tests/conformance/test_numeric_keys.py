@@ -2,7 +2,9 @@
 import pytest
 
 from attach.bunqueue_servers import Server
+from conformance.cases_queue_actions import editor
 from conformance.drivers import HOUR, BullMq, Bunqueue, Onceover, Protocol
+from conformance.session import Session
 from conformance.test_saved_jobs import copies, in_queue, rows, run, undo
 from kit.assertions import contains, same
 
@@ -89,3 +91,14 @@ def test_jobs_that_share_a_database_row_are_not_removed(t, ids):
     done = run(*in_queue(t, "remove", ids[0], "--yes"), code=3)
     contains(" ".join(done.stderr.split()), "Two jobs have this ID")
     same([t.server.data("q", job) for job in ids], [{"v": 0}, {"v": 1}])
+
+
+@pytest.mark.parametrize("server", [MEMORY, SQLITE])
+def test_a_job_with_a_numeric_id_is_edited_and_promoted(t, broker):
+    t.server.add("q", {"v": 1}, jobId=47, delay=HOUR)
+    ui = Session(broker, t.server, t.proxy, "q")
+    ui.connect(allow_changes=True)
+    _, request = editor(ui, "47")
+    ui.change("editJobData", **request, dataText='{"v": 2}')
+    run(*in_queue(t, "promote", "47", "--yes"))
+    same((t.server.data("q", 47), t.server.state("q", 47)), ({"v": 2}, "waiting"))

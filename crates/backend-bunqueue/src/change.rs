@@ -164,10 +164,11 @@ impl Client {
 
     async fn change_job(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
         let (mut record, version) = interrupt::cancelable(self.versioned_record(&job.id)).await?;
-        let held_id = interrupt::cancelable(numbers::held_id(self, &record)).await?;
         let checkpoint = self.connection.checkpoint();
         let Some(checked) = unchanged_job(self.kind, job, &record, change) else { return Ok(Outcome::Stale) };
-        let Some(held_id) = held_id else { return Ok(Outcome::Refused(numbers::SHARED_ID.to_owned())) };
+        let Some(held_id) = interrupt::cancelable(numbers::held_id(self, &record)).await? else {
+            return Ok(Outcome::Refused(numbers::SHARED_ID.to_owned()));
+        };
         record["id"] = held_id;
         if change == JobChange::Remove && self.has_waiting_parent(&record).await? {
             return Ok(Refusal::Awaited.into());

@@ -32,10 +32,10 @@ impl Client {
         let Some(PackedRecord { record, data: stored, .. }) = self.packed_record(&job.id).await? else {
             return Ok(Outcome::Stale);
         };
+        let checkpoint = self.connection.checkpoint();
         let Some(id) = numbers::held_id(self, &record).await? else {
             return Ok(Outcome::Refused(numbers::SHARED_ID.to_owned()));
         };
-        let checkpoint = self.connection.checkpoint();
         self.evict(&job.id);
         if parse::job(&record).is_none_or(|current| current.version != job.version || current.data != job.data) {
             return Ok(Outcome::Stale);

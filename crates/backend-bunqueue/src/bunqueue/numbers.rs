@@ -4,7 +4,7 @@ use crate::{Client, ServerKind};
 use onceover_backend::Error;
 use serde_json::{Value, json};
 
-pub const SHARED_ID: &str = "Two jobs have this ID, one as a number and one as a string, and bunqueue stores both in one row. Changing either could delete the other. Let them finish first.";
+pub const SHARED_ID: &str = "Two jobs have this ID, one as a number and one as a string. Changing one could delete the other, so let them finish first.";
 
 /// The greatest integer that JavaScript represents exactly.
 const SAFE_MAX: u64 = (1 << 53) - 1;

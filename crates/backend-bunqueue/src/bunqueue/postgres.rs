@@ -1,6 +1,7 @@
 //! Works around bunqueue's PostgreSQL mode. There, `GetDeduplicationJobId` returns the first job that has the key, even a finished one,
 //! and the real owner is the only unfinished job that has it.
 
+use super::numbers;
 use crate::packed::pack;
 use crate::page_size::size_of_value;
 use crate::{Client, Row, ServerKind, job_list, parse, rate_limit};
@@ -58,9 +59,8 @@ pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Optio
             json!({ "cmd": "GetJobs", "queue": queue, "state": UNFINISHED, "offset": offset, "limit": limit, "asc": false })
         };
         let page = client.connection().query_page(&mut size, request).await?;
-        let jobs = parse::rows(&page.response["jobs"], |job| {
-            Some((super::numbers::to_text(&job["id"])?, job["uniqueKey"] == key))
-        })?;
+        let jobs =
+            parse::rows(&page.response["jobs"], |job| Some((numbers::to_text(&job["id"])?, job["uniqueKey"] == key)))?;
         for (id, has_key) in &jobs {
             if *has_key && let Some(owner) = read_if_owner(client, id, key).await? {
                 return Ok(Some(owner));
