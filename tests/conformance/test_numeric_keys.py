@@ -102,3 +102,14 @@ def test_a_job_with_a_numeric_id_is_edited_and_promoted(t, broker):
     ui.change("editJobData", **request, dataText='{"v": 2}')
     run(*in_queue(t, "promote", "47", "--yes"))
     same((t.server.data("q", 47), t.server.state("q", 47)), ({"v": 2}, "waiting"))
+
+
+@pytest.mark.parametrize("server", [MEMORY, SQLITE])
+def test_a_dependency_with_a_numeric_id_is_kept_and_diagnosed(t):
+    t.server.add("q", jobId=60)
+    t.server.add("q", dependsOn=[60], key="k")
+    run(*in_queue(t, "keys", "--check"))
+    contains(" ".join(run(*in_queue(t, "remove", "60", "--yes"), code=3).stderr.split()), "belongs to a flow")
+    same(t.server.take("q"), 60)
+    t.server.fail("q", 60)
+    run(*in_queue(t, "keys", "--check"), code=3)

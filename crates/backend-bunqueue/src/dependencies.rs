@@ -1,5 +1,6 @@
 //! Finds the job that keeps another job waiting, and reads what holds a job ID. Uses only commands that bunqueue has too.
 
+use crate::bunqueue::numbers;
 use crate::{Client, Row, ServerKind, parse};
 use onceover_backend::{Blocker, Error, JobState, Key, Owner};
 use serde_json::{Value, json};
@@ -72,11 +73,6 @@ impl Client {
         owner.has_unchecked_dependencies = search.is_incomplete && owner.blocked_by.is_none();
         Ok(())
     }
-
-    async fn state(&self, id: &str) -> Result<Option<JobState>, Error> {
-        let response = self.connection.query(json!({ "cmd": "GetState", "id": id })).await?;
-        Ok(response["state"].as_str().and_then(JobState::parse))
-    }
 }
 
 impl Search<'_> {
@@ -84,7 +80,8 @@ impl Search<'_> {
     async fn check(&mut self, waiting: &str, depth: u32) -> Result<Option<Blocker>, Error> {
         let Some(record) = self.client.record(waiting).await? else { return Ok(None) };
         let (mut missing, mut has_unfinished) = (None, false);
-        for id in dependencies(&record) {
+        let dependencies = dependencies(&record);
+        for id in dependencies.iter().map(String::as_str) {
             if self.limit == 0 {
                 self.is_incomplete = true;
                 self.pending.clear();
@@ -130,9 +127,9 @@ impl Search<'_> {
     }
 }
 
-fn dependencies(record: &Value) -> BTreeSet<&str> {
+fn dependencies(record: &Value) -> BTreeSet<String> {
     let lists = ["dependsOn", "childrenIds"].into_iter().filter_map(|field| record[field].as_array());
-    lists.flatten().filter_map(Value::as_str).collect()
+    lists.flatten().filter_map(numbers::to_text).collect()
 }
 
 /// What a failed dependency means for the job that waits for it.

@@ -17,10 +17,26 @@ impl Client {
     /// Downloads the complete record of a job, if it exists, and drops the cached copy.
     pub async fn record(&self, id: &str) -> Result<Option<Value>, Error> {
         self.evict(id);
+        self.read_record(id).await
+    }
+
+    /// Works like [`Client::record`], but keeps the cached copy.
+    pub(crate) async fn read_record(&self, id: &str) -> Result<Option<Value>, Error> {
         for id in self.name_forms(id) {
             match self.connection.try_query(json!({ "cmd": "GetJob", "id": id })).await? {
                 Err(rejection) if rejection.is_not_found() => {}
                 response => return Ok(Some(response?["job"].take())),
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns a job's state, if the job exists.
+    pub(crate) async fn state(&self, id: &str) -> Result<Option<JobState>, Error> {
+        for id in self.name_forms(id) {
+            let response = self.connection.query(json!({ "cmd": "GetState", "id": id })).await?;
+            if let Some(state) = response["state"].as_str().and_then(JobState::parse) {
+                return Ok(Some(state));
             }
         }
         Ok(None)
@@ -52,8 +68,7 @@ impl Client {
     /// Returns the cached row of a job if the job is still in the same state.
     pub(crate) async fn unchanged_row(&self, id: &str) -> Result<Option<Row>, Error> {
         let Some(row) = self.cache().row(id) else { return Ok(None) };
-        let response = self.connection.query(json!({ "cmd": "GetState", "id": id })).await?;
-        Ok((response["state"] == row.job.state.as_str()).then_some(row))
+        Ok((self.state(id).await? == Some(row.job.state)).then_some(row))
     }
 
     /// Returns a job without its large values.

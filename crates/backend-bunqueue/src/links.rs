@@ -1,11 +1,12 @@
 //! Finds the links of jobs. A job's record does not name the jobs that depend on it, so those are found among the waiting parents.
 
+use crate::bunqueue::numbers;
 use crate::{Client, JobList, Row, ServerKind, replay};
 use onceover_backend::{
     Consequence, Error, FAILED_NOT_EDITABLE, Job, JobAction, JobChange, JobLinks, JobState, Refusal, WaitingParent,
 };
 use parking_lot::Mutex;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -136,11 +137,11 @@ impl Client {
     async fn check_dependencies(&self, job: &Job, links: &mut JobLinks) -> Result<(), Error> {
         let (failed, mut has_removed, mut has_other_cause) = (&mut links.failed_children, false, false);
         for id in &job.links.depends_on {
-            let response = self.connection.query(json!({ "cmd": "GetState", "id": id })).await?;
-            let is_removed = response["state"] == "unknown";
+            let state = self.state(id).await?;
+            let is_removed = state.is_none();
             has_removed |= is_removed;
-            has_other_cause |= !is_removed && response["state"] != JobState::Completed.as_str();
-            if response["state"] == JobState::Failed.as_str() {
+            has_other_cause |= !is_removed && state != Some(JobState::Completed);
+            if state == Some(JobState::Failed) {
                 let child = self.detail(id).await?.filter(|child| !child.may_fail);
                 failed.extend(child.map(|child| (child.job.queue.name, child.job.id)));
             } else if is_removed && was_failed_by(job, id) {
@@ -164,10 +165,10 @@ impl Client {
 
     /// Returns whether the parent that a record names is waiting for that job. The parent's ID may now belong to another job.
     pub(crate) async fn has_waiting_parent(&self, record: &Value) -> Result<bool, Error> {
-        let Some(parent) = record["parentId"].as_str() else { return Ok(false) };
-        let Some(parent) = self.row(parent).await? else { return Ok(false) };
+        let Some(parent) = numbers::to_text(&record["parentId"]) else { return Ok(false) };
+        let Some(parent) = self.row(&parent).await? else { return Ok(false) };
         Ok(parent.job.state == JobState::WaitingChildren
-            && parent.job.links.depends_on.iter().any(|id| record["id"] == id.as_str()))
+            && numbers::to_text(&record["id"]).is_some_and(|id| parent.job.links.depends_on.contains(&id)))
     }
 
     async fn replay_links(&self, job: &Job) -> Result<JobLinks, Error> {
@@ -176,10 +177,8 @@ impl Client {
         if let Some((_, _, links)) = cached {
             return Ok(links);
         }
-        let mut links = match self.connection.try_query(json!({ "cmd": "GetJob", "id": job.id })).await? {
-            Err(rejection) if rejection.is_not_found() => return Ok(JobLinks::of_state(job.state)),
-            response => replay::links(&response?["job"]),
-        };
+        let Some(record) = self.read_record(&job.id).await? else { return Ok(JobLinks::of_state(job.state)) };
+        let mut links = replay::links(&record);
         // An Onceover broker still knows the delay of a retried job.
         if self.kind() == ServerKind::Onceover {
             links.unsupported.clear();

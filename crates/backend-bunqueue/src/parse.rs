@@ -100,7 +100,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
         links: RowLinks {
             saved: None,
             replayed_by: None,
-            depends_on: job["dependsOn"].as_array().into_iter().flatten().filter_map(string).collect(),
+            depends_on: job_ids(&job["dependsOn"]),
             repeats: job["repeat"].is_object(),
             has_deferred_add: record.has_deferred_add == Some(true),
             is_tied: links.tie().is_some(),
@@ -112,6 +112,10 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
             options: None,
         },
     })
+}
+
+fn job_ids(list: &Value) -> Vec<String> {
+    list.as_array().into_iter().flatten().filter_map(numbers::to_text).collect()
 }
 
 /// Returns the text of a line in the response to `GetLogs`.
@@ -137,8 +141,8 @@ pub(crate) fn detail(record: &Value) -> Option<JobDetail> {
         is_locked: record["state"] == "active",
         stalls: record["stallCount"].as_u64(),
         errors: if stack.is_empty() { Vec::new() } else { vec![stack.join("\n").into()] },
-        parent: string(&record["parentId"]),
-        children: strings(&record["childrenIds"]),
+        parent: numbers::to_text(&record["parentId"]),
+        children: job_ids(&record["childrenIds"]),
         may_fail: ["removeDependencyOnFailure", "ignoreDependencyOnFailure"].iter().any(|name| record[name] == true),
         has_more_children: false,
         worker: None,

@@ -61,7 +61,7 @@ impl Push {
     /// Returns the IDs of the parent, the children and the dependencies.
     pub(crate) fn linked_ids(&self) -> Vec<String> {
         let lists = ["childrenIds", "dependsOn"].into_iter().filter_map(|name| self.fields[name].as_array());
-        lists.flatten().chain([&self.fields["parentId"]]).filter_map(parse::string).collect()
+        lists.flatten().chain([&self.fields["parentId"]]).filter_map(numbers::to_text).collect()
     }
 
     /// Interprets the command of an earlier add.

@@ -33,7 +33,7 @@ impl Client {
         // The server does not retry a job whose key another unfinished job owns.
         for (key, twin) in search.found().clone() {
             if let Some(owner) = owner_id(self, queue, &key).await?
-                && (owner == twin || self.is_unfinished(&owner).await?)
+                && (owner == twin || self.state(&owner).await?.is_some_and(JobState::is_unfinished))
             {
                 search.refuse(key, key_taken(&owner));
             } else if postgres::is_in_use(self).await? {
@@ -110,6 +110,9 @@ impl Client {
             let responses = self.connection.send_all(&requests, &|| true).await?;
             for (id, response) in ids.iter().zip(responses.into_iter().flatten()) {
                 let response = match response {
+                    Err(rejection) if rejection.is_not_found() && self.name_forms(id).len() > 1 => {
+                        json!({ "job": self.read_record(id).await? })
+                    }
                     Err(rejection) if rejection.is_not_found() => continue,
                     response => response?,
                 };
@@ -120,10 +123,5 @@ impl Client {
             }
         }
         Ok(())
-    }
-
-    async fn is_unfinished(&self, id: &str) -> Result<bool, Error> {
-        let response = self.connection.query(json!({ "cmd": "GetState", "id": id })).await?;
-        Ok(response["state"].as_str().and_then(JobState::parse).is_some_and(JobState::is_unfinished))
     }
 }
