@@ -5,6 +5,7 @@
 //! known numbers shows how many adds left no event. That holds only while no entry in between was trimmed.
 
 use crate::adds::capture::{AddRequest, Event};
+use crate::layout::job_id;
 use crate::transport::events::{Entry, EventKind};
 use onceover_backend::Decision;
 use std::collections::{HashMap, HashSet};
@@ -386,8 +387,7 @@ fn gap(id: (u64, u64), count: u64) -> DecidedAdd {
 
 /// Parses a generated job ID, which has no leading zero and does not exceed the counter. Returns `None` for a custom ID.
 pub fn parse_number(job: &str, counter: Option<u64>) -> Option<u64> {
-    let is_generated = !job.starts_with('0') && job.bytes().all(|digit| digit.is_ascii_digit());
-    job.parse().ok().filter(|number| is_generated && *number <= counter.unwrap_or(GENERATED_MAX))
+    job_id::counter_value(job).map(i64::unsigned_abs).filter(|number| *number <= counter.unwrap_or(GENERATED_MAX))
 }
 
 #[cfg(test)]

@@ -167,7 +167,7 @@ async fn read_add_options(
         record.load(conn, hash, "opts", "the job's options").await?;
         let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
         links.delay_ms = loose_number(&options["delay"]).unwrap_or(0.0) as u64;
-        links.has_generated_id = job_id::is_from_counter(&job.id, &record);
+        links.has_generated_id = options.is_object().then(|| job_id::is_from_counter(&job.id, &options["jobId"]));
     }
     Ok(())
 }

@@ -10,15 +10,15 @@ pub fn counter_value(id: &str) -> Option<i64> {
 
 /// Returns whether a job's add chose no ID, or `None` if its options could not be read. A flow or a schedule also leaves the option unset.
 pub fn is_generated(job: &Record) -> Option<bool> {
-    Some(!is_chosen(&job.text("opts")?.parse().ok()?))
+    Some(!is_chosen(&job.text("opts")?.parse::<Value>().ok()?["jobId"]))
 }
 
-/// Returns whether a job's options have a custom ID.
-pub fn is_chosen(options: &Value) -> bool {
-    !options["jobId"].is_null() && options["jobId"] != ""
+/// Returns whether this value of the `jobId` option is a custom ID.
+pub fn is_chosen(option: &Value) -> bool {
+    !option.is_null() && option != ""
 }
 
-/// Returns whether the queue's counter produced the ID, or `None` if the job's options could not be read.
-pub fn is_from_counter(id: &str, job: &Record) -> Option<bool> {
-    Some(is_generated(job)? && counter_value(id).is_some())
+/// Returns whether the queue's counter produced the ID of a job with this value of the `jobId` option.
+pub fn is_from_counter(id: &str, option: &Value) -> bool {
+    !is_chosen(option) && counter_value(id).is_some()
 }

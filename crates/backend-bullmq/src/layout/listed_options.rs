@@ -19,7 +19,8 @@ pub async fn read(conn: &Connection, keyspace: &Keyspace, jobs: &mut [Job]) -> R
         let Some(options) = record.text("opts").and_then(|text| serde_json::from_str::<Options>(text).ok()) else {
             continue;
         };
-        job.links.has_generated_id = job_id::is_from_counter(&job.id, &record);
+        job.links.has_generated_id =
+            Some(job_id::is_from_counter(&job.id, options.get("jobId").unwrap_or(&Value::Null)));
         job.links.options = summarize(options, &record);
     }
     Ok(())

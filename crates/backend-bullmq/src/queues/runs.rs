@@ -53,8 +53,7 @@ pub async fn read(conn: &Connection, keyspace: &Keyspace, queue: &Queue, now: i6
         ids.extend(delayed.into_iter().map(|(_, id)| id));
     }
     let mut jobs = read_jobs(conn, keyspace, ids, &["failedReason", "opts"]).await?;
-    let keeps_completed =
-        |job: &Record| job.text("opts").and_then(|json| json.parse().ok()).is_some_and(|options| is_retained(&options));
+    let keeps_completed = |job: &Record| options_of(job).is_some_and(|options| is_retained(&options));
     let has_unfinished = queue.counts.iter().any(|(state, count)| state.is_unfinished() && *count > 0);
     let mut are_retained = !jobs.is_empty() && jobs.values().all(keeps_completed);
     history.has_trimmed_failures = !has_events && jobs.values().any(|job| is_at_failed_limit(job, queue));
@@ -154,7 +153,7 @@ fn has_failed(job: &Record) -> bool {
 
 /// Returns whether a failed job's `removeOnFail` keeps no more failed jobs than the queue has.
 fn is_at_failed_limit(job: &Record, queue: &Queue) -> bool {
-    let Some(options) = job.text("opts").and_then(|json| json.parse::<Value>().ok()) else { return false };
+    let Some(options) = options_of(job) else { return false };
     let retention = &options["removeOnFail"];
     let limit = retention.as_u64().or(retention["count"].as_u64());
     has_failed(job) && limit.is_some_and(|limit| (1..=queue.count(JobState::Failed)).contains(&limit))
@@ -162,9 +161,12 @@ fn is_at_failed_limit(job: &Record, queue: &Queue) -> bool {
 
 /// Returns whether every add like this job's stores a job under the counter's next number. A custom ID or a duplicate skips one.
 fn leaves_no_gap(id: &str, job: &Record) -> bool {
-    let options = job.text("opts").and_then(|json| json.parse().ok());
-    job_id::is_from_counter(id, job) == Some(true)
-        && options.is_some_and(|options| scripted::parse_dedup(&options).is_none())
+    let Some(options) = options_of(job) else { return false };
+    job_id::is_from_counter(id, &options["jobId"]) && scripted::parse_dedup(&options).is_none()
+}
+
+fn options_of(job: &Record) -> Option<Value> {
+    job.text("opts")?.parse().ok()
 }
 
 #[derive(Default)]

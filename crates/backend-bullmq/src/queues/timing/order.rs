@@ -28,7 +28,7 @@ pub async fn complete(conn: &Connection, reading: &mut Reading, sample: &mut Sam
     let has_custom_numbers = jobs
         .iter()
         .zip(&options)
-        .any(|(job, options)| job_id::counter_value(&job.id).is_some() && job_id::is_chosen(options));
+        .any(|(job, options)| job_id::counter_value(&job.id).is_some() && job_id::is_chosen(&options["jobId"]));
     for (job, options) in jobs.iter_mut().zip(options) {
         apply_options(job, &options, reading.at);
     }
