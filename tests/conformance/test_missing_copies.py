@@ -196,6 +196,22 @@ def test_a_job_that_was_removed_again_comes_back_only_from_its_latest_copy(t, op
     assert [row["id"] for row in rows(*in_queue(t, "jobs"))] == [back["job"]]
 
 
+@on("bullmq", "bunqueue", "onceover")
+@pytest.mark.parametrize("selector", ["--change", "--id"])
+def test_erasing_a_later_copy_does_not_let_an_earlier_one_repeat_its_job(t, selector):
+    job = t.server.add("q", {"v": 1})
+    removals = []
+    for _ in range(3):
+        change = run(*in_queue(t, "remove", job, "--yes")).stderr.split()[-1]
+        removals.append({"--change": change, "--id": job})
+        job = rows(*in_queue(t, "replay", "--change", change, "--yes"))[0]["job"]
+    for removal in removals[1:]:
+        run(*in_queue(t, "jobs", "--removed", selector, removal[selector], "--erase", "--yes"))
+    refusal = run(*in_queue(t, "replay", "--change", removals[0]["--change"], "--again", "--yes"), code=3)
+    contains(refusal.stderr, f"back as job `{job}`")
+    assert [row["id"] for row in rows(*in_queue(t, "jobs"))] == [job]
+
+
 @on("bunqueue")
 def test_a_later_copy_that_cannot_come_back_does_not_block_an_earlier_one(t):
     change = run(*in_queue(t, "remove", t.server.add("q", {"v": 1}, jobId="u"), "--yes")).stderr.split()[-1]

@@ -2,6 +2,7 @@
 
 mod archive;
 mod database;
+mod erase;
 mod rows;
 mod server;
 mod unconfirmed;

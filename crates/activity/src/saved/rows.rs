@@ -1,6 +1,6 @@
-//! Reads, marks and erases a server's copies. Errors are complete sentences.
+//! Reads and marks a server's copies. Errors are complete sentences.
 
-use super::database::{self, Fallible};
+use super::database::Fallible;
 use super::unconfirmed::{self, STATUS};
 use super::{Archive, ServerKey};
 use onceover_backend::budget::{CALL_TIMEOUT, ROUND_TRIP_BYTES};
@@ -79,12 +79,12 @@ impl SavedJob {
 }
 
 impl Selection {
-    fn queue_numbers(&self) -> String {
+    pub(super) fn queue_numbers(&self) -> String {
         self.queues.iter().map(|queue| queue.number.to_string()).collect::<Vec<_>>().join(",")
     }
 
     /// Returns an SQL condition. Texts are written in hexadecimal, so they need no escaping.
-    fn condition(&self) -> String {
+    pub(super) fn condition(&self) -> String {
         let mut terms = vec![format!("queue IN ({})", self.queue_numbers())];
         for (column, text) in [("change", &self.change), ("id", &self.id)] {
             if let Some(text) = text {
@@ -460,10 +460,5 @@ impl Archive {
             "UPDATE jobs SET replays = replays - (?1 IS NULL), replayed_as = coalesce(?1, ?2) WHERE number = ?3";
         self.store
             .read(|connection| Ok(connection.execute(finish, (created, &saved.replayed_as, saved.number)).map(drop)?))
-    }
-
-    /// Erases copies from the file, and returns their number.
-    pub fn erase(&self, selection: &Selection) -> Result<u64, String> {
-        self.store.read(|connection| database::erase(connection, &selection.condition()))
     }
 }
