@@ -62,12 +62,14 @@ def test_a_replay_saves_the_job_that_it_replaces(t):
 
 @pytest.mark.parametrize("server", [MEMORY, SQLITE])
 def test_a_job_id_is_listed_and_its_job_comes_back(t):
-    same(t.server.add("q", {"v": 1}, jobId=42, key="k"), 42)
+    same(t.server.add("q", {"v": 1}, jobId=42, key=7), 42)
     same([row["id"] for row in rows(*in_queue(t, "jobs"))], ["42"])
-    same([is_blocked(t, text) for text in ("42", "k", "43")], [True, True, False])
+    same([is_blocked(t, text) for text in ("42", "7", "43")], [True, True, False])
     removal = run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr
     same(t.server.state("q", 42), None)
+    assert "Another client" not in removal
     undo(removal)
+    same([t.server.add("q", {"v": 2}, **options) for options in ({"jobId": 42}, {"key": 7})], [42, 42])
     same([row["data"] for row in rows(*in_queue(t, "jobs"))], [{"v": 1}])
 
 
@@ -76,8 +78,8 @@ def test_the_key_of_a_job_with_a_numeric_id_is_released_and_replaced(t):
     t.server.add("q", jobId=43, key="released")
     run(*in_queue(t, "release", "released", "--yes"))
     assert t.server.add("q", key="released") != 43
-    t.server.add("q", {"v": "replaced"}, jobId=44, key="replaced")
-    run(*in_queue(t, "add", "--key", "replaced", "--replace", "--data", "{}", "--yes"))
+    t.server.add("q", {"v": "replaced"}, jobId=44, key=8)
+    assert "Another client" not in run(*in_queue(t, "add", "--key", "8", "--replace", "--data", "{}", "--yes")).stderr
     same(t.server.state("q", 44), None)
     assert {"v": "replaced"} in [copy["data"] for copy in copies(t.address)]
 
@@ -91,6 +93,36 @@ def test_jobs_that_share_a_database_row_are_not_removed(t, ids):
     done = run(*in_queue(t, "remove", ids[0], "--yes"), code=3)
     contains(" ".join(done.stderr.split()), "Two jobs have this ID")
     same([t.server.data("q", job) for job in ids], [{"v": 0}, {"v": 1}])
+
+
+@pytest.mark.parametrize("ids", [("48", 48), (49, "49")])
+@pytest.mark.parametrize("server", [SQLITE])
+def test_failed_jobs_that_share_an_id_are_not_changed(t, ids):
+    def failed():
+        return [job["data"] for job in t.server._call("Dlq", queue="q")["jobs"]]
+
+    t.server.add_in_state("q", "failed", data={"v": 0}, jobId=ids[0])
+    # The two jobs are on different pages of the list.
+    others = [t.server.add_in_state("q", "failed", jobId=f"{ids[0]}{number:02}") for number in range(60)]
+    t.server.add_in_state("q", "failed", data={"v": 1}, jobId=ids[1])
+    before = failed()
+    commands = [(["remove"], 3), (["retry"], 3), (["replay", "--data", "{}"], 1), (["add", "--data", "{}", "--job-id"], 1)]
+    for command, code in commands:
+        done = run(*in_queue(t, *command, ids[0], "--yes"), code=code)
+        contains(" ".join(done.stderr.split()), "Two jobs have this ID")
+    same(failed(), before)
+    run(*in_queue(t, "remove", "--all", "--state", "failed", "--yes"), code=3)
+    same(failed(), [{"v": 0}, {"v": 1}])
+    same({copy["id"] for copy in copies(t.address) if copy["id"].startswith(str(ids[0]))}, set(others))
+
+
+@pytest.mark.parametrize("held", [50, "51"])
+@pytest.mark.parametrize("server", [MEMORY, SQLITE])
+def test_an_add_reuses_an_id_in_the_type_of_the_failed_job(t, held):
+    t.server.add_in_state("q", "failed", data={"v": "failed"}, jobId=held)
+    contains(run(*in_queue(t, "add", "--job-id", held, "--data", '{"v": "new"}', "--yes")).stderr, "Saved a copy of 1 job")
+    same(t.server._call("Dlq", queue="q")["jobs"], [])
+    same((t.server.take("q"), t.server.data("q", held)), (held, {"v": "new"}))
 
 
 @pytest.mark.parametrize("server", [MEMORY, SQLITE])

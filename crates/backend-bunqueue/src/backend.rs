@@ -334,6 +334,7 @@ impl Writer for BrokerBackend {
         // Our decoder's rules differ from bunqueue's in details.
         if self.client.kind() == ServerKind::Bunqueue {
             bunqueue::keys::match_held_type(&self.client, &mut request).await?;
+            bunqueue::held_id::match_held_type(&self.client, &mut request).await?;
             return Ok(request.into());
         }
         let push = Push::from(&request);

@@ -3,6 +3,7 @@
 //! A job record always comes with its payload and result, and has no version. A cached job is therefore reused while `GetState`
 //! reports the same state, and for at most [`CACHE_MAX_AGE`], since other fields can change without the state.
 
+use crate::bunqueue::failed_ids::FailedIds;
 use crate::bunqueue::numbers;
 use crate::page_size::size_of_value;
 use crate::parse;
@@ -91,6 +92,8 @@ pub struct ListStart {
 pub struct Cache {
     /// Names the BullMQ queues that the queue watcher cannot report.
     pub hidden_queues_note: Option<String>,
+    /// The latest search for failed jobs that share an ID.
+    pub failed_ids: Option<FailedIds>,
     /// By job ID, which is unique on a server. Only jobs that were read by their ID have details.
     jobs: HashMap<String, (Row, Option<JobDetail>)>,
     lists: HashMap<ListId, ListStart>,

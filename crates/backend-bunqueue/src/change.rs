@@ -1,7 +1,7 @@
 //! Releases keys, and changes jobs and queues. Each change is checked against a recent read, because only a removal on an Onceover
 //! broker can be conditional.
 
-use crate::bunqueue::{keys, last_read, numbers};
+use crate::bunqueue::{failed_ids, held_id, keys, last_read};
 use crate::checked::{self, Checkpoint};
 use crate::connection::Command;
 use crate::group::GROUP_SIZE;
@@ -77,8 +77,8 @@ impl Client {
                 json!({ "cmd": "RemoveDeduplicationKey", "queue": key.queue.name, "deduplicationId": key.key })
             }
             _ => {
-                let Some(id) = self.held_id(&owner.id).await? else {
-                    return Ok(Outcome::Refused(numbers::SHARED_ID.to_owned()));
+                let Some(id) = held_id::find(self, owner.id.as_str().into()).await? else {
+                    return Ok(Outcome::Refused(held_id::SHARED_ID.to_owned()));
                 };
                 json!({ "cmd": "RemoveJobDeduplicationKey", "id": id })
             }
@@ -163,13 +163,16 @@ impl Client {
     }
 
     async fn change_job(&self, job: &Job, change: JobChange) -> Result<Outcome, Error> {
-        let (mut record, version) = interrupt::cancelable(self.versioned_record(&job.id)).await?;
+        // This can take many requests, so it must not come between the check and the change.
+        if interrupt::cancelable(failed_ids::is_shared(self, job)).await? {
+            return Ok(Outcome::Refused(held_id::SHARED_ID.to_owned()));
+        }
+        let (record, version) = interrupt::cancelable(self.versioned_record(&job.id)).await?;
         let checkpoint = self.connection.checkpoint();
-        let Some(checked) = unchanged_job(self.kind, job, &record, change) else { return Ok(Outcome::Stale) };
-        let Some(held_id) = interrupt::cancelable(numbers::held_id(self, &record)).await? else {
-            return Ok(Outcome::Refused(numbers::SHARED_ID.to_owned()));
+        let Some(record) = interrupt::cancelable(held_id::unshared_record(self, record)).await? else {
+            return Ok(Outcome::Refused(held_id::SHARED_ID.to_owned()));
         };
-        record["id"] = held_id;
+        let Some(checked) = unchanged_job(self.kind, job, &record, change) else { return Ok(Outcome::Stale) };
         if change == JobChange::Remove && self.has_waiting_parent(&record).await? {
             return Ok(Refusal::Awaited.into());
         }

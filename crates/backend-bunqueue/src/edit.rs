@@ -3,7 +3,7 @@
 //! The user edits JSON with sorted fields, in which binary data and dates are strings. The stored payload supplies the order of the
 //! fields, and the original form of every value that was not edited.
 
-use crate::bunqueue::numbers;
+use crate::bunqueue::{failed_ids, held_id};
 use crate::packed::{PackedRecord, pack};
 use crate::{Client, ServerKind, checked, parse};
 use bytes::BytesMut;
@@ -25,6 +25,9 @@ impl Client {
         if let Some(number) = find_long_decimal(data) {
             return Err(Error::invalid("data", format!("The number {number} would be rounded. Write it as a string.")));
         }
+        if failed_ids::is_shared(self, job).await? {
+            return Ok(Outcome::Refused(held_id::SHARED_ID.to_owned()));
+        }
         checked::retry(|| self.update_if_unchanged(job, &edited)).await
     }
 
@@ -33,8 +36,8 @@ impl Client {
             return Ok(Outcome::Stale);
         };
         let checkpoint = self.connection.checkpoint();
-        let Some(id) = numbers::held_id(self, &record).await? else {
-            return Ok(Outcome::Refused(numbers::SHARED_ID.to_owned()));
+        let Some(record) = held_id::unshared_record(self, record).await? else {
+            return Ok(Outcome::Refused(held_id::SHARED_ID.to_owned()));
         };
         self.evict(&job.id);
         if parse::job(&record).is_none_or(|current| current.version != job.version || current.data != job.data) {
@@ -43,7 +46,7 @@ impl Client {
         let mut command = BytesMut::new();
         let mut map = MapWriter::begin(&mut command);
         map.str("cmd", "Update");
-        map.raw("id", &pack(&id));
+        map.raw("id", &pack(&record["id"]));
         if job.state == JobState::Failed {
             map.bool("failed", true);
         }

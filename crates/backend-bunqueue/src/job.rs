@@ -50,16 +50,6 @@ impl Client {
         }
     }
 
-    /// Works like [`numbers::held_id`], and reads the job only if its ID can be a number.
-    pub(crate) async fn held_id(&self, id: &str) -> Result<Option<Value>, Error> {
-        if self.name_forms(id).len() > 1
-            && let Some(record) = self.record(id).await?
-        {
-            return numbers::held_id(self, &record).await;
-        }
-        Ok(Some(id.into()))
-    }
-
     /// Drops the cached copy of a job, so that the next read downloads it.
     pub fn evict(&self, id: &str) {
         self.cache().remove(id);

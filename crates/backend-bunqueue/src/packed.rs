@@ -3,7 +3,7 @@
 //! The HTTP API of an older Onceover accepts only JSON. On such a link, a payload that JSON could change is refused.
 
 use crate::Client;
-use crate::bunqueue::numbers;
+use crate::bunqueue::{held_id, numbers};
 use crate::connection::{Command, Connection};
 use crate::response::Response;
 use bytes::{Bytes, BytesMut};
@@ -29,7 +29,7 @@ impl Client {
         self.find_record(json!({ "cmd": "GetJob" }), id, !self.connection.accepts_packed().await?).await
     }
 
-    /// Works like [`Connection::read_record`], and tries each type that the job's ID can have.
+    /// Works like [`Connection::read_record`], and returns the job's ID and key in the types that the server holds.
     pub(crate) async fn find_record(
         &self,
         mut request: Value,
@@ -39,7 +39,7 @@ impl Client {
         for id in self.name_forms(id) {
             request["id"] = id;
             if let Some(record) = self.connection.read_record(&request, as_json).await? {
-                return Ok(Some(record));
+                return Ok(Some(held_id::with_held_types(self, record).await?));
             }
         }
         Ok(None)
@@ -48,7 +48,7 @@ impl Client {
 
 impl Connection {
     /// Sends a `GetJob` request. `as_json` must be set unless the server [accepts MessagePack](Connection::accepts_packed).
-    async fn read_record(&self, request: &Value, as_json: bool) -> Result<Option<PackedRecord>, Error> {
+    pub(crate) async fn read_record(&self, request: &Value, as_json: bool) -> Result<Option<PackedRecord>, Error> {
         let id = numbers::to_text(&request["id"]).unwrap_or_default();
         let bytes = pack(request);
         let (response, body) = self.query_command(Command::Packed { name: "GetJob", bytes: &bytes, as_json }).await?;

@@ -2,9 +2,8 @@
 //! sent in a form that cannot delete another job.
 
 use super::keys::owner_id;
-use super::numbers;
 use super::sent_add::SentAdd;
-use super::{postgres, replace_by_id, take_key};
+use super::{held_id, numbers, postgres, replace_by_id, take_key};
 use crate::connection::Command;
 use crate::push::push_result;
 use crate::{Client, Push, checked, parse};
@@ -16,9 +15,9 @@ use serde_json::json;
 pub async fn work_versions(client: &Client, jobs: &[Job]) -> Result<Vec<String>, Error> {
     let mut versions = Vec::new();
     for job in jobs {
-        let Some(record) = client.record(&job.id).await? else { continue };
-        versions.extend(parse::job(&record).as_ref().map(work_version));
-        versions.push(crate::copies::version(&record));
+        let Some(found) = client.find_record(json!({ "cmd": "GetJob" }), &job.id, false).await? else { continue };
+        versions.extend(parse::job(&found.record).as_ref().map(work_version));
+        versions.push(crate::copies::version(&found.record));
     }
     Ok(versions)
 }
@@ -41,7 +40,7 @@ pub(super) async fn read_job(client: &Client, id: &str) -> Result<Option<Job>, E
 
 /// Releases the key of `owner`. Returns false if the job is gone, or a newer job has its ID.
 pub(super) async fn release_key_of(client: &Client, owner: &Job) -> Result<bool, Error> {
-    let Some(id) = client.held_id(&owner.id).await? else { return Ok(false) };
+    let Some(id) = held_id::find(client, owner.id.as_str().into()).await? else { return Ok(false) };
     let command = json!({ "cmd": "RemoveJobDeduplicationKey", "id": id });
     checked::retry(|| async {
         let current = read_job(client, &owner.id).await?;

@@ -3,7 +3,9 @@
 
 pub mod add;
 pub mod background;
+pub mod failed_ids;
 mod former_owner;
+pub mod held_id;
 pub mod keys;
 pub mod last_read;
 pub mod limits;
