@@ -61,3 +61,17 @@ def test_reading_the_adds_hides_no_id_from_later_pages(t, monkeypatch):
     for job in jobs:
         t.server.add("q", jobId=job)
     same(sorted((row["key"], row["stuck"]) for row in rows(*in_queue(t, "keys"))), [(job, True) for job in jobs])
+
+
+@pytest.mark.parametrize("package", ["bull4", "bullmq5"])
+@pytest.mark.parametrize("server", [pytest.param((BullMqOnOnceover, "bullmq5"), id="local")])
+def test_an_id_that_blocked_adds_only_before_its_job_failed_is_not_stuck(t, package, monkeypatch):
+    monkeypatch.setattr(t.server, "package", package)
+    for _ in range(2):
+        t.server.add("q", jobId="order-1")
+    t.server.fail("q", t.server.take("q"))
+    if package != "bull4":
+        t.server.discard_add_history("q")
+    run(*in_queue(t, "keys", "--check"))
+    t.server.add("q", jobId="order-1")
+    run(*in_queue(t, "keys", "--check"), code=3)

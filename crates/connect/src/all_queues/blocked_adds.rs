@@ -2,7 +2,8 @@
 
 use onceover_backend::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_TIME, metered, time_limit};
 use onceover_backend::{
-    Add, Doubt, Duplicates, ErrorKind, Instant, Key, KeyKind, Omission, Page, Pages, QueueName, Result, async_trait,
+    Add, Decision, Doubt, Duplicates, ErrorKind, Instant, Key, KeyKind, Omission, Page, Pages, QueueName, Result,
+    async_trait,
 };
 use std::collections::BTreeMap;
 
@@ -16,11 +17,20 @@ pub(super) struct WithBlockedAdds {
     bytes: usize,
     /// By queue and job ID.
     blocked: BTreeMap<(QueueName, String), Duplicates>,
+    /// For each job ID, the time of the newest add that it blocked, if its job was still unfinished then.
+    newest_early_adds: BTreeMap<(QueueName, String), Option<i64>>,
 }
 
 impl WithBlockedAdds {
     pub(super) fn new(keys: Box<dyn Pages<Key>>, adds: Box<dyn Pages<Add>>) -> WithBlockedAdds {
-        WithBlockedAdds { keys, adds: Some(adds), pending: None, bytes: 0, blocked: BTreeMap::new() }
+        WithBlockedAdds {
+            keys,
+            adds: Some(adds),
+            pending: None,
+            bytes: 0,
+            blocked: BTreeMap::new(),
+            newest_early_adds: BTreeMap::new(),
+        }
     }
 
     /// Reads the next page of adds. Returns whether the search goes on.
@@ -36,7 +46,13 @@ impl WithBlockedAdds {
             self.adds = None;
         }
         for add in page.into_iter().flat_map(|page| page.rows) {
-            if !add.existing_state.is_some_and(|state| state.is_unfinished())
+            let is_early = add.existing_state.is_some_and(|state| state.is_unfinished());
+            if add.decision == Decision::ExistingJobId
+                && let Some(id) = add.job
+            {
+                self.newest_early_adds.entry((add.queue, id)).or_insert(is_early.then_some(add.at));
+            }
+            if !is_early
                 && let Some(id) = add.held_key.filter(|key| key.kind == KeyKind::JobId && key.is_stuck())
                 && let Some(duplicates) = id.duplicates
             {
@@ -44,6 +60,18 @@ impl WithBlockedAdds {
             }
         }
         Ok(self.adds.is_some())
+    }
+
+    fn duplicates_of(&self, id: &Key) -> Option<Duplicates> {
+        let name = (id.queue.clone(), id.key.clone());
+        if let Some(duplicates) = self.blocked.get(&name) {
+            return Some(*duplicates);
+        }
+        let at = (*self.newest_early_adds.get(&name)?)?;
+        let duplicates = id.clone().with_blocked_add(at).duplicates?;
+        // A worker's clock dates the failure, so only the recorded state shows that the add came before it.
+        let before_end = id.owner.as_ref()?.finished_at?.saturating_sub(1);
+        Some(Duplicates { last_at: Some(at.min(before_end)), ..duplicates })
     }
 }
 
@@ -67,7 +95,7 @@ impl Pages<Key> for WithBlockedAdds {
             return Ok(Some(empty));
         }
         for row in page.rows.iter_mut().filter(|row| is_in_doubt(row)) {
-            row.duplicates = self.blocked.get(&(row.queue.clone(), row.key.clone())).copied();
+            row.duplicates = self.duplicates_of(row);
         }
         Ok(Some(page))
     }
