@@ -193,6 +193,7 @@ def test_a_job_that_was_removed_again_comes_back_only_from_its_latest_copy(t, op
         contains(text, f"A later change, `{changes[2]}`, removed job `{back['job']}`")
     [back] = rows(*in_queue(t, "replay", "--change", changes[2], "--yes"))
     contains(refusals()[0], f"back as job `{back['job']}`")
+    assert "If the job is still needed" not in refusals()[0]
     assert [row["id"] for row in rows(*in_queue(t, "jobs"))] == [back["job"]]
 
 

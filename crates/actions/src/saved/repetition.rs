@@ -21,6 +21,8 @@ enum Kind {
     BroughtBack,
     /// See [`Presence::RemovedAgain`].
     RemovedAgain,
+    /// The job was removed again, and has come back from that later copy.
+    BackAgain,
     /// The job was brought back, but was not found. Usually it has run.
     Missing,
     /// The job was brought back, and its fate is unknown.
@@ -53,7 +55,7 @@ impl Repetition {
                 reason +=
                     &format!(" A later change, {}, removed job {} with the same payload.", code(change), code(id));
                 reason.extend(back_as.iter().map(|job| format!(" That copy came back as job {}.", code(job))));
-                (Kind::RemovedAgain, reason)
+                (if back_as.is_some() { Kind::BackAgain } else { Kind::RemovedAgain }, reason)
             }
             (None, Some(reason)) if saved.replayed_as.is_some() && !saved.was_deferred() => {
                 (if logged_replay.is_some() { Kind::BroughtBack } else { Kind::Missing }, reason)
@@ -72,7 +74,7 @@ impl Repetition {
     pub fn can_be_repeated(&self, is_single: bool) -> bool {
         match self.kind {
             // The later copy would not show that its work has come back.
-            Kind::RemovedAgain => false,
+            Kind::RemovedAgain | Kind::BackAgain => false,
             Kind::Original | Kind::BroughtBack => is_single,
             Kind::Ambiguous | Kind::Missing | Kind::Replayed | Kind::Sent => true,
         }
@@ -95,6 +97,7 @@ impl Repetition {
                  instead, use `onceoverd replay` with `--again`, which also repeats any such job that has run."
             }
             Kind::RemovedAgain => "If the job is still needed, use the later copy.",
+            Kind::BackAgain => "If that job was lost, use the later copy with `--again`.",
             _ if is_single => "To add it a second time, use `onceoverd replay` with `--again`.",
             Kind::Original | Kind::Replayed => &format!("To add it anyway, {only_that_job}."),
             Kind::BroughtBack => return self.reason.clone(),
