@@ -247,6 +247,18 @@ def test_every_view_of_a_logged_job_says_that_it_was_brought_back_or_replayed(br
     assert replays() == (None, None)
 
 
+@pytest.mark.parametrize("queue", ["q", "q@bullmq"])
+def test_undoing_an_edited_replay_does_not_mark_its_job_as_replayed(broker, queue):
+    def command(name, *arguments):
+        return rows(name, "--port", broker.port, *arguments, **broker.activity_env)
+
+    [first] = command("add", queue, "--key", "k", "--replace", "--ttl", "1h", "--delay", "1h", "--data", '{"v": 1}', "--yes")
+    [edited] = command("replay", "--queue", queue, first["job"], "--data", '{"v": 2}', "--yes")
+    command("replay", "--queue", queue, "--removed", first["job"], "--yes")
+    replays = {row["id"]: row.get("replayedBy") for row in command("jobs", "--removed")}
+    assert replays == {first["job"]: 3, edited["job"]: None}
+
+
 def test_a_preview_labels_the_error_of_a_job_that_will_run_again(broker):
     with broker.connect() as wire:
         for _ in range(2):

@@ -63,7 +63,7 @@ pub(super) fn scripted_job(entry: &AddEntry, id: &str) -> Digest {
     digest((entry.queue(), id))
 }
 
-fn payload_digest(entry: &AddEntry) -> Digest {
+pub(super) fn payload_digest(entry: &AddEntry) -> Digest {
     match &entry.add {
         _ if entry.is_truncated() => digest(("size", entry.data_bytes)),
         LoggedAdd::Decided(record) => digest(record.add.data.as_deref().map(onceover_wire::fingerprint)),

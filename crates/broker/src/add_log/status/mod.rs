@@ -7,6 +7,7 @@ mod verdict;
 pub(super) use index::StatusIndex;
 
 use crate::add_log::{AddEntry, AddLog};
+use evidence::payload_digest;
 use onceover_backend::Content;
 use onceover_backend::record::RecordedJob;
 use onceover_backend::status::{AddStatus, NewerWork, StatusList, StatusReport};
@@ -43,7 +44,11 @@ impl AddLog {
         if entry.removed_at().is_none() || entry.job_status() == Some(AddStatus::Completed) {
             return None;
         }
-        self.current_statuses().verdict(entry.seq).summary().replay.filter(|replay| *replay != entry.seq)
+        let seq = self.current_statuses().verdict(entry.seq).summary().replay.filter(|replay| *replay != entry.seq)?;
+        let replay = self.get(seq)?;
+        // Two replays of one add can have different payloads, as when the second one undoes the first.
+        let is_sibling = entry.original().is_some() && replay.original() != Some(entry.seq);
+        (!is_sibling || payload_digest(entry) == payload_digest(replay)).then_some(seq)
     }
 
     /// Returns an entry's job, and sets [`RecordedJob::replayed_by`].
