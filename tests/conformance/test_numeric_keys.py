@@ -68,7 +68,7 @@ def test_a_job_id_is_listed_and_its_job_comes_back(t):
     removal = run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr
     same(t.server.state("q", 42), None)
     assert "Another client" not in removal
-    undo(removal)
+    assert run(*in_queue(t, "replay", "--removed", "42", "--yes")).stderr.count("cannot complete such a job") == 1
     same([t.server.add("q", {"v": 2}, **options) for options in ({"jobId": 42}, {"key": 7})], [42, 42])
     same([row["data"] for row in rows(*in_queue(t, "jobs"))], [{"v": 1}])
 
@@ -120,7 +120,9 @@ def test_failed_jobs_that_share_an_id_are_not_changed(t, ids):
 @pytest.mark.parametrize("server", [MEMORY, SQLITE])
 def test_an_add_reuses_an_id_in_the_type_of_the_failed_job(t, held):
     t.server.add_in_state("q", "failed", data={"v": "failed"}, jobId=held)
-    contains(run(*in_queue(t, "add", "--job-id", held, "--data", '{"v": "new"}', "--yes")).stderr, "Saved a copy of 1 job")
+    done = run(*in_queue(t, "add", "--job-id", held, "--data", '{"v": "new"}', "--yes"))
+    contains(done.stderr, "Saved a copy of 1 job")
+    same("cannot complete such a job" in done.stderr, held == 50)
     same(t.server._call("Dlq", queue="q")["jobs"], [])
     same((t.server.take("q"), t.server.data("q", held)), (held, {"v": "new"}))
 

@@ -185,6 +185,12 @@ def test_a_job_with_a_numeric_id_is_replaced_and_comes_back(t):
     assert str(real_owner(t)) != "102"
 
 
+def test_a_numeric_id_gets_no_warning(t):
+    t.server.add("q", jobId=104)
+    run(*in_queue(t, "remove", "104", "--yes"))
+    assert "cannot complete" not in run(*in_queue(t, "replay", "--removed", "104", "--yes")).stderr
+
+
 def test_a_job_whose_id_is_a_string_of_digits_is_removed(t):
     t.server.add("q", jobId="103")
     run(*in_queue(t, "remove", "103", "--yes"))

@@ -165,6 +165,9 @@ impl Warnings {
             *last += &format!(" {}", copies.text);
         }
         losses.extend(expiry_warning(backend, plan).await?.map(str::to_owned));
+        if decision.outcome() == Outcome::Created && backend.keeps_numeric_id(&plan.request).await? {
+            losses.push(NUMERIC_ID.to_owned());
+        }
         if plan.prediction.has_unchecked_dependents {
             losses.push(Consequence::UncheckedDependents.to_string());
         }
@@ -247,6 +250,9 @@ async fn owner_with_same_work(backend: &Guarded, plan: &AddJob) -> Option<String
         !held.has_deferred_add && job.name == request.name && job.data.is_same_json(&request.data.as_str().into());
     is_same.then_some(job.id)
 }
+
+pub(crate) const NUMERIC_ID: &str = "The job's ID is a number. A bunqueue 2.9.5 `Worker` cannot complete such a job, so it can run \
+    several times. To avoid that, add its payload with another ID.";
 
 const EXPIRES_AT_ONCE: &str = "The job's `ttl` counts from its `timestamp` and has expired, so the server will delete the job instead of \
     running it. Add a job without `timestamp` instead.";

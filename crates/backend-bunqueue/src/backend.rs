@@ -346,6 +346,11 @@ impl Writer for BrokerBackend {
         Ok(PreparedAdd { request, key, record: None })
     }
 
+    async fn keeps_numeric_id(&self, request: &AddRequest) -> Result<bool, Error> {
+        let is_number = self.client.kind() == ServerKind::Bunqueue && Push::from(request).fields["jobId"].is_number();
+        Ok(is_number && !bunqueue::postgres::is_in_use(&self.client).await?)
+    }
+
     async fn keeps_former_owner(&self) -> Result<bool, Error> {
         Ok(self.client.kind() == ServerKind::Bunqueue && !bunqueue::postgres::is_in_use(&self.client).await?)
     }

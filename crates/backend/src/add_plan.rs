@@ -76,6 +76,14 @@ impl Guarded {
         Ok(!self.read(self.backend.keeps_former_owner()).await?)
     }
 
+    /// See [`Writer::keeps_numeric_id`](crate::Writer::keeps_numeric_id).
+    pub async fn keeps_numeric_id(&self, request: &AddRequest) -> Result<bool> {
+        if request.job.id.is_none() {
+            return Ok(false);
+        }
+        self.read(self.backend.keeps_numeric_id(request)).await
+    }
+
     /// Plans to send `base` with these edits. Fails if the server is known to reject the add.
     pub fn plan_request<'a>(
         &'a self,

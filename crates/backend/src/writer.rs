@@ -92,6 +92,11 @@ pub trait Writer: Backend {
         Err(self.capabilities().unsupported(Capability::Add))
     }
 
+    /// Returns whether an add's job ID is a number that the server would not turn into a string.
+    async fn keeps_numeric_id(&self, _request: &AddRequest) -> Result<bool> {
+        Ok(false)
+    }
+
     /// Returns whether an add with `replace` leaves the key's owner in [`AddResult::former_owners`] instead of deleting it.
     async fn keeps_former_owner(&self) -> Result<bool> {
         Ok(false)

@@ -268,6 +268,7 @@ impl BringBack {
         let warnings = [
             backend.drops_replace(request).await?.then_some(DROPS_REPLACE),
             adds::expires_while_delayed(backend, request).then_some(adds::EXPIRES_WHILE_DELAYED),
+            backend.keeps_numeric_id(request).await?.then_some(adds::NUMERIC_ID),
             adds::repeat_warning(request),
         ];
         for warning in warnings.into_iter().flatten() {
@@ -343,8 +344,8 @@ impl BringBack {
         // The search for a twin reads the queue, so only the first job gets one.
         if self.steps.is_empty() || !plan.prediction.losses.is_empty() {
             let mut warnings = Warnings::read(backend, plan, true).await?.all();
-            // Every job is checked for this, even one that needs no plan.
-            warnings.retain(|warning| warning != adds::EXPIRES_WHILE_DELAYED);
+            // Every job is checked for these, even one that needs no plan.
+            warnings.retain(|warning| warning != adds::EXPIRES_WHILE_DELAYED && warning != adds::NUMERIC_ID);
             if !warnings.is_empty() {
                 // Replacing a job and overwriting a deferred add need different sentences.
                 let kind = if plan.prediction.losses.is_empty() { "twin" } else { plan.prediction.decision.as_str() };
