@@ -75,3 +75,6 @@ def test_an_id_that_blocked_adds_only_before_its_job_failed_is_not_stuck(t, pack
     run(*in_queue(t, "keys", "--check"))
     t.server.add("q", jobId="order-1")
     run(*in_queue(t, "keys", "--check"), code=3)
+    run(*in_queue(t, "retry", "order-1", "--yes"))
+    t.server.fail("q", t.server.take("q"))
+    run(*in_queue(t, "keys", "--check"))

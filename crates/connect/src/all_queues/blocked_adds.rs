@@ -2,8 +2,7 @@
 
 use onceover_backend::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_TIME, metered, time_limit};
 use onceover_backend::{
-    Add, Decision, Doubt, Duplicates, ErrorKind, Instant, Key, KeyKind, Omission, Page, Pages, QueueName, Result,
-    async_trait,
+    Add, Decision, Doubt, Duplicates, ErrorKind, Instant, Key, Omission, Page, Pages, QueueName, Result, async_trait,
 };
 use std::collections::BTreeMap;
 
@@ -16,21 +15,19 @@ pub(super) struct WithBlockedAdds {
     pending: Option<(Page<Key>, Instant)>,
     bytes: usize,
     /// By queue and job ID.
-    blocked: BTreeMap<(QueueName, String), Duplicates>,
-    /// For each job ID, the time of the newest add that it blocked, if its job was still unfinished then.
-    newest_early_adds: BTreeMap<(QueueName, String), Option<i64>>,
+    blocked: BTreeMap<(QueueName, String), BlockedAdd>,
+}
+
+/// The newest add that a job ID has blocked.
+struct BlockedAdd {
+    at: i64,
+    /// Whether the job with that ID was still unfinished.
+    is_early: bool,
 }
 
 impl WithBlockedAdds {
     pub(super) fn new(keys: Box<dyn Pages<Key>>, adds: Box<dyn Pages<Add>>) -> WithBlockedAdds {
-        WithBlockedAdds {
-            keys,
-            adds: Some(adds),
-            pending: None,
-            bytes: 0,
-            blocked: BTreeMap::new(),
-            newest_early_adds: BTreeMap::new(),
-        }
+        WithBlockedAdds { keys, adds: Some(adds), pending: None, bytes: 0, blocked: BTreeMap::new() }
     }
 
     /// Reads the next page of adds. Returns whether the search goes on.
@@ -46,32 +43,24 @@ impl WithBlockedAdds {
             self.adds = None;
         }
         for add in page.into_iter().flat_map(|page| page.rows) {
-            let is_early = add.existing_state.is_some_and(|state| state.is_unfinished());
             if add.decision == Decision::ExistingJobId
                 && let Some(id) = add.job
             {
-                self.newest_early_adds.entry((add.queue, id)).or_insert(is_early.then_some(add.at));
-            }
-            if !is_early
-                && let Some(id) = add.held_key.filter(|key| key.kind == KeyKind::JobId && key.is_stuck())
-                && let Some(duplicates) = id.duplicates
-            {
-                self.blocked.entry((id.queue, id.key)).or_insert(duplicates);
+                let is_early = add.existing_state.is_some_and(|state| state.is_unfinished());
+                self.blocked.entry((add.queue, id)).or_insert(BlockedAdd { at: add.at, is_early });
             }
         }
         Ok(self.adds.is_some())
     }
 
     fn duplicates_of(&self, id: &Key) -> Option<Duplicates> {
-        let name = (id.queue.clone(), id.key.clone());
-        if let Some(duplicates) = self.blocked.get(&name) {
-            return Some(*duplicates);
-        }
-        let at = (*self.newest_early_adds.get(&name)?)?;
-        let duplicates = id.clone().with_blocked_add(at).duplicates?;
+        let add = self.blocked.get(&(id.queue.clone(), id.key.clone()))?;
+        let mut duplicates = id.clone().with_blocked_add(add.at).duplicates?;
         // A worker's clock dates the failure, so only the recorded state shows that the add came before it.
-        let before_end = id.owner.as_ref()?.finished_at?.saturating_sub(1);
-        Some(Duplicates { last_at: Some(at.min(before_end)), ..duplicates })
+        if add.is_early {
+            duplicates.last_at = Some(add.at.min(id.owner.as_ref()?.finished_at?.saturating_sub(1)));
+        }
+        Some(duplicates)
     }
 }
 
