@@ -1,4 +1,6 @@
 """A program can send a key as a number, and to bunqueue also a job ID. bunqueue keeps those apart from the same digits in a string."""
+import contextlib
+
 import pytest
 
 from attach.bunqueue_servers import Server
@@ -114,6 +116,31 @@ def test_failed_jobs_that_share_an_id_are_not_changed(t, ids):
     run(*in_queue(t, "remove", "--all", "--state", "failed", "--yes"), code=3)
     same(failed(), [{"v": 0}, {"v": 1}])
     same({copy["id"] for copy in copies(t.address) if copy["id"].startswith(str(ids[0]))}, set(others))
+
+
+def test_jobs_that_share_an_id_across_queues_are_not_changed():
+    """After a restart, only the database has the waiting job."""
+    with contextlib.ExitStack() as stack:
+        driver = Bunqueue(stack)
+        for job, state in ((52, "failed"), (54, "waiting")):
+            driver.add_in_state("first", "failed", data={"v": 0}, jobId=str(job))
+            driver.add_in_state("second", state, data={"v": 1}, jobId=job)
+        driver.server.kill()
+        driver.server.start()
+        for queue, job in (("second", "52"), ("first", "54")):
+            for command, code in ((["remove"], 3), (["retry"], 3), (["add", "--data", "{}", "--job-id"], 1)):
+                done = run(command[0], driver.address(), "--queue", queue, *command[1:], job, "--yes", code=code)
+                contains(" ".join(done.stderr.split()), "Two jobs have this ID")
+        cleanup = run("clean", driver.address(), "first", "--state", "failed", "--yes", code=3)
+        contains(" ".join(cleanup.stderr.split()), "Skipped 2 jobs. Job `52`: Two jobs have this ID")
+
+
+@pytest.mark.parametrize("server", [MEMORY, SQLITE])
+def test_a_completed_job_does_not_hide_a_newer_one_with_a_numeric_id(t):
+    t.server.add_in_state("q", "completed", jobId="53")
+    t.server.add("q", {"v": "newer"}, jobId=53)
+    assert is_blocked(t, "53")
+    assert "will create a job" not in run(*in_queue(t, "add", "--job-id", "53", "--data", "{}", "--yes")).stderr
 
 
 @pytest.mark.parametrize("held", [50, "51"])

@@ -7,7 +7,7 @@ use onceover_backend::{Backend, CleanJobs, Cleaned, Cleanup, Error, ErrorKind, J
 use onceover_views::changes::queues::{STILL_NEEDED, leftover_note};
 use onceover_views::text::key::millis;
 use onceover_views::text::plan::{joined, notes};
-use onceover_views::text::words::{exact_duration, plural};
+use onceover_views::text::words::{code, exact_duration, plural};
 
 /// Reads a queue in order to change it. Also returns a warning if the server does not list the queue.
 ///
@@ -85,7 +85,18 @@ pub(crate) fn pause_advice(state: JobState, removed: u64, changed: u64) -> &'sta
 
 /// Returns sentences, each with a leading space, about the old jobs that a cleanup did not remove.
 pub fn clean_leftovers(cleaned: &Cleaned) -> String {
-    let mut text = leftover_note(cleaned.kept, cleaned.skipped - cleaned.unreachable);
+    let skipped = cleaned.skipped - cleaned.unreachable;
+    let mut text = match &cleaned.refusal {
+        Some((job, reason)) => {
+            format!(
+                "{} Skipped {}. Job {}: {reason}",
+                leftover_note(cleaned.kept, 0),
+                plural(skipped, "job"),
+                code(job)
+            )
+        }
+        None => leftover_note(cleaned.kept, skipped),
+    };
     if cleaned.unreachable > 0 && cleaned.error.is_none() {
         text += &format!(" {}", unreachable_note(cleaned.unreachable));
     }

@@ -153,6 +153,7 @@ fn summarize(batch: CleanBatch<'_>, removable: &Removable<'_>, ids: &[String]) -
         outcomes: Vec::new(),
         skipped,
         unreachable: removable.unreachable.min(skipped),
+        refusal: None,
         error: problem.map(|text| Error::new(ErrorKind::Other, text)),
     }
 }

@@ -1,6 +1,6 @@
 //! Reads single jobs and their logs.
 
-use crate::bunqueue::numbers;
+use crate::bunqueue::{held_id, numbers};
 use crate::cache::{Row, unload, values};
 use crate::{Client, ServerKind, parse};
 use onceover_backend::budget::PageSize;
@@ -25,7 +25,7 @@ impl Client {
         for id in self.name_forms(id) {
             match self.connection.try_query(json!({ "cmd": "GetJob", "id": id })).await? {
                 Err(rejection) if rejection.is_not_found() => {}
-                response => return Ok(Some(response?["job"].take())),
+                response => return Ok(Some(held_id::latest_record(self, response?["job"].take()).await?)),
             }
         }
         Ok(None)

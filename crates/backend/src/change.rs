@@ -150,10 +150,12 @@ pub struct Cleaned {
     pub removed: u64,
     /// The number of old jobs that were left because other work still needs them.
     pub kept: u64,
-    /// The number of planned jobs that had changed since the preview, or are `unreachable`.
+    /// The number of planned jobs that had changed since the preview, were refused, or are `unreachable`.
     pub skipped: u64,
     /// The number of skipped jobs that the server could not remove without first removing a job outside the plan.
     pub unreachable: u64,
+    /// The ID of the first skipped job that was refused, and the reason.
+    pub refusal: Option<(String, String)>,
     /// The error that stopped the cleanup. If it is [`ErrorKind::Unconfirmed`], more jobs may have been removed.
     pub error: Option<Error>,
     /// The outcome of each job of one batch. Empty if the server only counts them, which it may do only for completed jobs.
@@ -171,6 +173,7 @@ impl Cleaned {
             outcomes: outcomes.to_vec(),
             skipped: skipped as u64,
             unreachable: 0,
+            refusal: None,
             error: outcomes.iter().find_map(Outcome::error),
         }
     }

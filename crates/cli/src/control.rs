@@ -81,6 +81,7 @@ pub async fn clean(
         cleaned.removed += step.removed;
         cleaned.skipped += step.skipped;
         cleaned.unreachable += step.unreachable;
+        cleaned.refusal = cleaned.refusal.or(step.refusal);
         cleaned.kept = step.kept;
         cleaned.error = step.error;
         if !has_more || step.removed == 0 || cleaned.error.is_some() {

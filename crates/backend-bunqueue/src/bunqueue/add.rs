@@ -56,7 +56,9 @@ pub(super) async fn release_key_of(client: &Client, owner: &Job) -> Result<bool,
 
 pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddResult>, Error> {
     let job = &request.job;
-    if let Some(id) = &job.id {
+    if let Some(id) = &job.id
+        && cancelable(read_job(client, id)).await?.is_some()
+    {
         // The server ignores such an add, but would delete the job if it failed while the add was on its way.
         if let Some(used) = cancelable(client.job_id(id, 0)).await? {
             return Ok(Some(AddResult::new(Decision::ExistingJobId, used.key)));

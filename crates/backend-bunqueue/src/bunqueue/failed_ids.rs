@@ -1,80 +1,114 @@
-//! Finds two failed jobs of one queue that [share an ID](super::held_id). Only the list shows both, because a read by either form of the
-//! ID returns the job that failed last.
+//! Finds two failed jobs that [share an ID](super::held_id). Only the lists show both, because a read by either form of the ID returns the
+//! job that failed last. They can be in different queues.
 
 use super::{numbers, postgres};
 use crate::page_size::size_of_value;
 use crate::{Client, job_list, parse};
 use onceover_backend::budget::PageSize;
-use onceover_backend::{Error, ErrorKind, Job, JobState, ListCursor};
-use serde_json::Value;
-use std::collections::HashMap;
+use onceover_backend::{Error, ErrorKind, Job, JobState, ListCursor, hash_of};
+use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
 /// Covers the 10,000 dead letters that a queue keeps by default, if their payloads are small.
 const SEARCH_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// Spares the rate limit of a server with many queues.
+const SEARCH_REQUESTS_MAX: usize = 500;
 /// The jobs of a bulk change share one search for this long.
 const SEARCH_AGE_MAX: Duration = Duration::from_secs(60);
 
-/// Returns whether `job` has failed, and so has another job with the other form of its ID. A job beyond the byte limit is missed, because
-/// a large queue must not block a removal.
+/// Returns whether `job` has failed, and so has another job with its ID. A job beyond the search's limits is missed, because a large
+/// server must not block a removal.
 pub async fn is_shared(client: &Client, job: &Job) -> Result<bool, Error> {
     if job.state != JobState::Failed || client.name_forms(&job.id).len() == 1 || postgres::is_in_use(client).await? {
         return Ok(false);
     }
     if let Some(ids) = client.cache().failed_ids.as_ref().filter(|ids| ids.covers(job)) {
-        return Ok(ids.has_both_forms(&job.id));
+        return Ok(ids.is_shared(&job.id));
     }
     let ids = FailedIds::read(client, &job.queue.name).await?;
-    let is_shared = ids.has_both_forms(&job.id);
+    let is_shared = ids.is_shared(&job.id);
     client.cache().failed_ids = Some(ids);
     Ok(is_shared)
 }
 
-/// The failed jobs of one queue whose IDs can be numbers. The maps lead from an ID to the job's creation time.
+/// A server's failed jobs whose IDs can be numbers.
 pub struct FailedIds {
-    queue: String,
-    numbers: HashMap<String, Option<i64>>,
-    strings: HashMap<String, Option<i64>>,
+    /// By ID.
+    jobs: HashMap<String, HashSet<FailedJob>>,
+    first_queue: String,
     is_complete: bool,
+    bytes: usize,
+    requests: usize,
     read_at: Instant,
 }
 
+#[derive(PartialEq, Eq, Hash)]
+struct FailedJob {
+    queue_hash: u64,
+    added_at: Option<i64>,
+    has_numeric_id: bool,
+}
+
 impl FailedIds {
-    async fn read(client: &Client, queue: &str) -> Result<FailedIds, Error> {
-        let mut numbers = HashMap::new();
-        let mut strings = HashMap::new();
+    async fn read(client: &Client, first_queue: &str) -> Result<FailedIds, Error> {
+        let mut ids = FailedIds {
+            jobs: HashMap::new(),
+            first_queue: first_queue.to_owned(),
+            is_complete: true,
+            bytes: 0,
+            requests: 0,
+            read_at: Instant::now(),
+        };
+        ids.read_queue(client, first_queue).await?;
+        for queue in client.queue_names(None).await? {
+            if queue.name != first_queue {
+                ids.read_queue(client, &queue.name).await?;
+            }
+        }
+        ids.read_at = Instant::now();
+        Ok(ids)
+    }
+
+    async fn read_queue(&mut self, client: &Client, queue: &str) -> Result<(), Error> {
         let mut size = PageSize::new(job_list::PAGE_ROWS_MAX);
         let mut cursor = ListCursor::default();
-        let mut bytes = 0;
-        while bytes < SEARCH_BYTES_MAX && !cursor.is_at_end() {
+        while !cursor.is_at_end() && self.bytes < SEARCH_BYTES_MAX && self.requests < SEARCH_REQUESTS_MAX {
             let request =
                 |limit| job_list::request(queue, JobState::Failed, cursor.offset(limit as usize) as u64, limit);
+            self.requests += 1;
             let page = match client.connection().query_page(&mut size, request).await {
                 Err(error) if error.kind == ErrorKind::TooLarge => break,
                 page => page?,
             };
             for job in page.response["jobs"].as_array().into_iter().flatten() {
-                let ids = if job["id"].is_number() { &mut numbers } else { &mut strings };
-                ids.extend(numeric_id(job).map(|id| (id, parse::timestamp(&job["createdAt"]))));
+                let Some(id) = numbers::to_text(&job["id"]).filter(|id| numbers::from_text(id).is_some()) else {
+                    continue;
+                };
+                self.jobs.entry(id).or_default().insert(FailedJob {
+                    queue_hash: hash_of(&queue),
+                    added_at: parse::timestamp(&job["createdAt"]),
+                    has_numeric_id: job["id"].is_number(),
+                });
             }
             cursor.advance(&job_list::identities(&page.response)?, page.limit as usize);
-            bytes += size_of_value(&page.response);
+            self.bytes += size_of_value(&page.response);
         }
-        let is_complete = cursor.is_at_end();
-        Ok(FailedIds { queue: queue.to_owned(), numbers, strings, is_complete, read_at: Instant::now() })
+        self.is_complete &= cursor.is_at_end();
+        Ok(())
     }
 
-    /// Returns whether another search would find nothing new. A hidden job failed before `job`, so a list that has `job` has both.
+    /// Returns whether another search would find nothing new. A hidden job failed before `job`, so lists that have `job` have both.
     fn covers(&self, job: &Job) -> bool {
-        let is_listed = [&self.numbers, &self.strings].iter().any(|ids| ids.get(&job.id) == Some(&job.added_at));
-        self.queue == job.queue.name && self.read_at.elapsed() < SEARCH_AGE_MAX && (is_listed || !self.is_complete)
+        if self.read_at.elapsed() >= SEARCH_AGE_MAX {
+            return false;
+        }
+        if !self.is_complete {
+            return self.first_queue == job.queue.name;
+        }
+        self.jobs.get(&job.id).is_some_and(|jobs| jobs.iter().any(|listed| listed.added_at == job.added_at))
     }
 
-    fn has_both_forms(&self, id: &str) -> bool {
-        self.numbers.contains_key(id) && self.strings.contains_key(id)
+    fn is_shared(&self, id: &str) -> bool {
+        self.jobs.get(id).is_some_and(|jobs| jobs.len() > 1)
     }
-}
-
-fn numeric_id(job: &Value) -> Option<String> {
-    numbers::to_text(&job["id"]).filter(|id| numbers::from_text(id).is_some())
 }
