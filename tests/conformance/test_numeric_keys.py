@@ -133,6 +133,7 @@ def test_jobs_that_share_an_id_across_queues_are_not_changed():
                 contains(" ".join(done.stderr.split()), "Two jobs have this ID")
         cleanup = run("clean", driver.address(), "first", "--state", "failed", "--yes", code=3)
         contains(" ".join(cleanup.stderr.split()), "Skipped 2 jobs. Job `52`: Two jobs have this ID")
+        contains(" ".join(run("activity", driver.address(), "--limit", "1").stdout.split()), "Clean failed jobs", "Two jobs have this ID")
 
 
 @pytest.mark.parametrize("server", [MEMORY, SQLITE])

@@ -98,6 +98,11 @@ impl Counted for Cleaned {
     fn add_to(&self, tally: &mut Tally) {
         (tally.applied, tally.skipped) = (tally.applied + self.removed, tally.skipped + self.skipped);
         tally.unreachable += self.unreachable;
+        for outcome in &self.outcomes {
+            if let Outcome::Refused(reason) = outcome {
+                tally.refusal.get_or_insert_with(|| reason.clone());
+            }
+        }
         self.error.iter().for_each(|error| tally.fail(error.clone()));
     }
 }

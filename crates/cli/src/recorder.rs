@@ -199,7 +199,8 @@ fn ending(tally: Tally) -> Ending {
 
 fn explain_skipped(tally: &Tally) -> Option<String> {
     let changed = tally.skipped - tally.unreachable;
-    let changed = (changed > 0).then(|| format!("Skipped {changed} that had changed since the preview."));
+    let cause = if tally.refusal.is_some() { "were refused, or had changed" } else { "had changed" };
+    let changed = (changed > 0).then(|| format!("Skipped {changed} that {cause} since the preview."));
     let unreachable = (tally.unreachable > 0).then(|| unreachable_note(tally.unreachable));
     joined(changed.into_iter().chain(unreachable))
 }
