@@ -24,7 +24,7 @@ def info(redis: Redis, name: str) -> int:
 
 
 @contextlib.contextmanager
-def nearly_full(redis: Redis, policy: str, free: int | None = None):
+def nearly_full(redis: Redis, policy: str, free: int | None = None, password: str | None = None):
     """Limits Redis to 90% usage, or to `free` more bytes, while another client keeps writing. Asserts that nothing was harmed."""
     used, evicted = info(redis, "used_memory"), info(redis, "evicted_keys")
     redis("CONFIG", "SET", "maxmemory-policy", policy)
@@ -33,6 +33,9 @@ def nearly_full(redis: Redis, policy: str, free: int | None = None):
 
     def write():
         with socket.create_connection(("127.0.0.1", redis.port)) as connection, connection.makefile("rb") as reader:
+            if password:
+                connection.sendall(f'AUTH "{password}"\r\n'.encode())
+                reader.readline()
             while not responses or not stop.is_set():
                 connection.sendall(b"SET other-client 1\r\n")
                 responses.append(reader.readline())

@@ -302,7 +302,7 @@ def test_jobs_that_cannot_be_saved_are_counted_and_removed(t, tmp_path):
         t.server.add("q")
         contains(run(*clean, ONCEOVER_SAVED_JOBS=str(path)).stderr, "1 job cannot be saved", "Removed 1 waiting job")
     contains(run("jobs", t.address, "--removed", code=1, ONCEOVER_SAVED_JOBS=str(foreign)).stderr, "notes.txt")
-    t.server.add("q", {"text": "z" * 600_000})
+    t.server.add("q", {"text": "z" * 2_200_000})
     last = t.server.add("q")
     t.server.redis("CONFIG", "SET", "maxmemory", 1)
     try:

@@ -309,6 +309,10 @@ impl Writer for BullMq {
         copies::payload_sizes(&self.servers, jobs).await
     }
 
+    async fn removal_limit(&self, jobs: &[Job]) -> Result<usize, Error> {
+        copies::removal_limit(&self.servers, jobs).await
+    }
+
     async fn read_copies(&self, jobs: &[Job]) -> Result<Vec<CopyRead>, Error> {
         copies::read(&self.servers, jobs).await
     }

@@ -3,6 +3,7 @@
 use crate::batch_checks::once_per_batch;
 use crate::budget::BATCH_SIZE;
 use crate::interrupt;
+use crate::saved::{is_saving, needs_copy};
 use crate::tally::Counted;
 use crate::twins::Twins;
 use crate::{
@@ -56,7 +57,8 @@ impl Guarded {
         let mut size = FIRST_JOB_BATCH;
         for mut level in targets.chunk_by(|a, b| a.level == b.level) {
             while !level.is_empty() {
-                let (started, batch) = (Instant::now(), &level[..size.min(level.len())]);
+                let started = Instant::now();
+                let batch = self.next_batch(action, level, size).await?;
                 level = &level[batch.len()..];
                 let targets = self.unchanged(action, &twins, batch, &mut on_outcome).await?;
                 let outcomes = self
@@ -81,12 +83,15 @@ impl Guarded {
         let result = async {
             let plan = self.open(plan, capability).await?;
             let CleanJobs { queue, targets, .. } = &plan;
-            for (index, targets_of_batch) in targets.chunks(BATCH_SIZE).enumerate() {
+            let mut rest = &targets[..];
+            while !rest.is_empty() {
+                let targets_of_batch = self.next_batch(JobAction::Clean, rest, BATCH_SIZE).await?;
+                rest = &rest[targets_of_batch.len()..];
                 let unchanged = self
                     .unchanged(JobAction::Clean, &Twins::default(), targets_of_batch, |_, _| total.skipped += 1)
                     .await?;
                 let jobs: Vec<Job> = unchanged.into_iter().map(|target| target.job).collect();
-                let is_last = (index + 1) * BATCH_SIZE >= targets.len();
+                let is_last = rest.is_empty();
                 let batch = CleanBatch { queue, plan: &plan, jobs: &jobs, removed_before: total.removed, is_last };
                 let cleaned = self.write_one(capability, self.clean_batch(batch)).await?;
                 (total.removed, total.skipped) = (total.removed + cleaned.removed, total.skipped + cleaned.skipped);
@@ -103,6 +108,24 @@ impl Guarded {
         };
         let error = result.await.err();
         Cleaned { error, ..total }
+    }
+
+    /// Returns the first `size` targets, or fewer if the server is too short of memory to send their copies.
+    async fn next_batch<'a>(
+        &self,
+        action: JobAction,
+        targets: &'a [Target<Job>],
+        size: usize,
+    ) -> Result<&'a [Target<Job>]> {
+        let batch = &targets[..size.min(targets.len())];
+        let saves_copies =
+            action.is_removal() && is_saving() && batch.iter().any(|target| needs_copy(target.job.state));
+        if !saves_copies || !self.system().is_on_redis() {
+            return Ok(batch);
+        }
+        let jobs: Vec<Job> = batch.iter().map(|target| target.job.clone()).collect();
+        let limit = self.prepare_step(self.read(self.backend.removal_limit(&jobs))).await?;
+        Ok(&batch[..limit.clamp(1, batch.len())])
     }
 
     /// Returns a plan's change if changes are allowed and the plan was made for this server.

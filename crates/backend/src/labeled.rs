@@ -271,6 +271,10 @@ impl Writer for Labeled {
         self.inner.payload_sizes(&unlabeled(jobs)).await
     }
 
+    async fn removal_limit(&self, jobs: &[Job]) -> Result<usize> {
+        self.inner.removal_limit(&unlabeled(jobs)).await
+    }
+
     async fn read_copies(&self, jobs: &[Job]) -> Result<Vec<CopyRead>> {
         let copies = self.inner.read_copies(&unlabeled(jobs)).await?;
         Ok(copies.into_iter().map(|read| read.map(|copy| copy.labeled(self.system))).collect())

@@ -163,12 +163,18 @@ impl Guarded {
             batch.now = self.now().await?;
         }
         let mut unread = &indexes[..];
+        let mut size = self.removal_batch_size();
         while !unread.is_empty() {
-            let selected = select(jobs, &unread[..unread.len().min(self.removal_batch_size())]);
+            let selected = select(jobs, &unread[..unread.len().min(size)]);
             let reads = self.read_copies(&selected).await;
             let reads = match reads {
                 Err(error) if is_fatal(&error) => return Err(error),
-                reads => reads.unwrap_or_else(|error| vec![Err(error); selected.len()]),
+                // The error may concern only one job, or may have passed.
+                Err(_) if size > 1 => {
+                    size = 1;
+                    continue;
+                }
+                reads => reads.unwrap_or_else(|error| vec![Err(error)]),
             };
             // This time links a copy to its add in a broker's log, so it must not be earlier than the read.
             batch.now = self.now().await?;

@@ -30,6 +30,12 @@ pub trait Writer: Backend {
         Ok(jobs.iter().map(|job| Ok(job.data.bytes().unwrap_or(0))).collect())
     }
 
+    /// Returns how many of the first jobs to save and remove together. A server that is short of memory needs small steps, because each
+    /// step frees the memory for reading the next copies. Changes nothing.
+    async fn removal_limit(&self, jobs: &[Job]) -> Result<usize> {
+        Ok(jobs.len())
+    }
+
     /// Reads the jobs that now have these IDs. May stop early to limit memory, but not before the first. Changes nothing.
     async fn read_copies(&self, _jobs: &[Job]) -> Result<Vec<CopyRead>> {
         Err(self.capabilities().unsupported(Capability::Replay))

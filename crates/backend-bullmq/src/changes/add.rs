@@ -45,19 +45,6 @@ pub struct StoredJob<'a> {
 }
 
 impl StoredJob<'_> {
-    /// Returns whether a ready BullMQ job joins the end of the waiting list although it has a priority. BullMQ 3 never reads the
-    /// `prioritized` set, and may not record its version.
-    fn waits_despite_priority(&self, options: &Json, version: Version) -> bool {
-        if loose_number(&options["priority"]) < Some(1.0) {
-            return false;
-        }
-        match self.saved_state {
-            None | Some(JobState::Prioritized) => false,
-            Some(JobState::Waiting) => true,
-            Some(_) => !version.has_prioritized_set(),
-        }
-    }
-
     /// Returns the delay in milliseconds of a job that is added at `timestamp`.
     pub fn delay(&self, options: &Json, timestamp: i64) -> f64 {
         let remaining = self.due_at.map(|due_at| due_at.saturating_sub(timestamp).max(0) as f64);
@@ -280,6 +267,7 @@ pub async fn send(servers: &Servers, request: &AddRequest) -> Result<Option<AddR
     }
     let options: Json = serde_json::from_str(job.options).unwrap_or_default();
     let version = read_version(conn, keyspace).await?;
+    let waits = waits_despite_priority(conn, keyspace, job, &options, version).await?;
     let may_delete = request.may_delete.as_ref().map(|versions| versions.join(" "));
     for _ in 0..ATTEMPTS_MAX {
         let owner = if job.key.is_empty() { String::new() } else { read_owner(conn, keyspace, job.key).await? };
@@ -287,9 +275,9 @@ pub async fn send(servers: &Servers, request: &AddRequest) -> Result<Option<AddR
             Some(timestamp) => timestamp as i64,
             None => crate::now(conn).await?,
         };
-        let args = script_args(keyspace, job, &options, &owner, timestamp, version);
+        let args = script_args(keyspace, job, &options, &owner, timestamp, version, waits);
         let mut args: Vec<&str> = args.iter().map(AsRef::as_ref).collect();
-        args.extend(["", "", if job.waits_despite_priority(&options, version) { "wait" } else { "0" }]);
+        args.extend(["", "", if waits { "wait" } else { "0" }]);
         args.extend(may_delete.as_deref());
         let response = script::run_add(conn, SCRIPT, &script_keys(keyspace, job.key, &owner), &args, request).await?;
         match &list(&response).iter().map(text).collect::<Vec<_>>()[..] {
@@ -303,6 +291,25 @@ pub async fn send(servers: &Servers, request: &AddRequest) -> Result<Option<AddR
     Err(Error::new(ErrorKind::Other, "The job was not added because the key's owner kept changing. Try again."))
 }
 
+/// Returns whether a ready BullMQ job joins the end of the waiting list although it has a priority. BullMQ 3 never reads the
+/// `prioritized` set, and may not record its version.
+async fn waits_despite_priority(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    job: &StoredJob<'_>,
+    options: &Json,
+    version: Version,
+) -> Result<bool, Error> {
+    if loose_number(&options["priority"]) < Some(1.0) {
+        return Ok(false);
+    }
+    match job.saved_state {
+        None | Some(JobState::Prioritized) => Ok(false),
+        Some(JobState::Waiting) => Ok(true),
+        Some(_) => Ok(!libraries::uses_prioritized_set(conn, keyspace, version, options).await?),
+    }
+}
+
 /// Appends the add of a flow's job, whose key must be free. `links` are its ID and its flow arguments for `scripts/add.lua`.
 pub async fn append_linked(
     commands: &mut Pipeline,
@@ -314,7 +321,7 @@ pub async fn append_linked(
     let options: Json = serde_json::from_str(job.options).unwrap_or_default();
     let version = check_queue(conn, keyspace, job, options["priority"].as_f64() > Some(0.0)).await?;
     let [id, parent, parent_json, has_children] = links;
-    let mut args = script_args(keyspace, job, &options, "", crate::now(conn).await?, version);
+    let mut args = script_args(keyspace, job, &options, "", crate::now(conn).await?, version, false);
     args[0] = id.into();
     let args: Vec<&str> = args.iter().map(AsRef::as_ref).chain([parent, parent_json, has_children]).collect();
     let keys = script_keys(keyspace, job.key, "");
@@ -343,6 +350,7 @@ fn script_args<'a>(
     owner: &'a str,
     timestamp: i64,
     version: Version,
+    waits_despite_priority: bool,
 ) -> [std::borrow::Cow<'a, str>; 18] {
     let dedup = &options["de"];
     let integer = |value: &Json| loose_number(value).unwrap_or(0.0).max(0.0).trunc().to_string().into();
@@ -355,8 +363,7 @@ fn script_args<'a>(
         timestamp.to_string().into(),
         job.delay(options, timestamp).to_string().into(),
         integer(&options["priority"]),
-        if loose_flag(&options["lifo"]) && !job.waits_despite_priority(options, version) { "RPUSH" } else { "LPUSH" }
-            .into(),
+        if loose_flag(&options["lifo"]) && !waits_despite_priority { "RPUSH" } else { "LPUSH" }.into(),
         job.key.into(),
         integer(&dedup["ttl"]),
         flag(loose_flag(&dedup["extend"])),

@@ -6,13 +6,15 @@ use crate::jobs::job_list::row;
 use crate::jobs::links::CHILD_KEYS;
 use crate::layout::fields::{self, Record, Selection};
 use crate::layout::state::delayed_until;
-use crate::layout::{flavor, ties};
+use crate::layout::{flavor, slices, ties};
 use crate::schedules::schedule_state::hashed_names;
+use crate::transport::budget::Headroom;
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::{Flavor, Keyspace};
 use crate::transport::ranges::run_script;
 use crate::transport::servers::Servers;
 use crate::transport::value::{list, number, text};
+use onceover_backend::budget::{ROUND_TRIP_BYTES, batches};
 use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, Tie, check_size, named_job};
 use onceover_backend::scripted::{loose_flag, loose_number};
 use onceover_backend::{AddRequest, Content, Error, ErrorKind, Job, JobState, QueueName, Refusal, repair_json};
@@ -34,22 +36,38 @@ pub async fn payload_sizes(servers: &Servers, jobs: &[Job]) -> Result<Vec<Result
         let keyspace = Keyspace::from(&jobs[0].queue);
         let conn = servers.for_queue(&keyspace).await?;
         let headroom = conn.headroom().await?;
-        let mut measured: Vec<Option<u64>> =
-            jobs.iter().map(|job| job.data.bytes().filter(|bytes| *bytes > 0)).collect();
-        if measured.contains(&None) && !conn.is_denied("HSTRLEN") {
-            let mut commands = Pipeline::new();
-            for job in jobs {
-                commands.cmd("HSTRLEN").arg(keyspace.key(&job.id)).arg("data");
-            }
-            measured =
-                conn.try_query(&commands).await?.iter().map(|size| number(size).map(i64::unsigned_abs)).collect();
-        }
-        sizes.extend(measured.into_iter().map(|bytes| match bytes {
+        sizes.extend(measure(&conn, &keyspace, jobs).await?.into_iter().map(|bytes| match bytes {
+            Some(bytes) if bytes <= slices::value_max(headroom) => Ok(bytes),
             Some(bytes) => headroom.check_read("a payload", bytes).map(|()| bytes),
             None => headroom.check_unsized_read("jobs", "+hstrlen").map(|()| 0),
         }));
     }
     Ok(sizes)
+}
+
+async fn measure(conn: &Connection, keyspace: &Keyspace, jobs: &[Job]) -> Result<Vec<Option<u64>>, Error> {
+    let known: Vec<Option<u64>> = jobs.iter().map(|job| job.data.bytes().filter(|bytes| *bytes > 0)).collect();
+    if !known.contains(&None) || conn.is_denied("HSTRLEN") {
+        return Ok(known);
+    }
+    let mut commands = Pipeline::new();
+    for job in jobs {
+        commands.cmd("HSTRLEN").arg(keyspace.key(&job.id)).arg("data");
+    }
+    Ok(conn.try_query(&commands).await?.iter().map(|size| number(size).map(i64::unsigned_abs)).collect())
+}
+
+/// Implements [`Writer::removal_limit`](onceover_backend::Writer::removal_limit).
+pub async fn removal_limit(servers: &Servers, jobs: &[Job]) -> Result<usize, Error> {
+    let Some(first_queue) = jobs.chunk_by(|a, b| a.queue == b.queue).next() else { return Ok(0) };
+    let keyspace = Keyspace::from(&jobs[0].queue);
+    let conn = servers.for_queue(&keyspace).await?;
+    let headroom = conn.headroom().await?;
+    if headroom == Headroom::Unknown || headroom.check_read("a payload", COPY_BYTES_MAX).is_ok() {
+        return Ok(jobs.len());
+    }
+    let sizes = measure(&conn, &keyspace, first_queue).await?;
+    Ok(batches(&sizes, usize::MAX, ROUND_TRIP_BYTES, |bytes| bytes.unwrap_or(0) as usize)[0].len())
 }
 
 /// Reads the first jobs that are in one queue.
@@ -146,7 +164,7 @@ async fn load_large(conn: &Connection, hash: &str, record: &mut Record) -> Resul
     for field in LONG_FIELDS {
         let Some(&Content::NotLoaded { bytes, .. }) = record.get(field) else { continue };
         let loaded = match check_size(bytes.unwrap_or(0)) {
-            Ok(_) => record.load(conn, hash, field, "a payload").await,
+            Ok(_) => load_field(conn, hash, field, record).await,
             Err(error) => Err(error),
         };
         if REQUEST_FIELDS.contains(&field) {
@@ -156,6 +174,16 @@ async fn load_large(conn: &Connection, hash: &str, record: &mut Record) -> Resul
     if record.text("data").is_none() {
         return Err(Error::new(ErrorKind::Other, "A payload is missing, or is not UTF-8 text."));
     }
+    Ok(())
+}
+
+async fn load_field(conn: &Connection, hash: &str, field: &'static str, record: &mut Record) -> Result<(), Error> {
+    let error = match record.load(conn, hash, field, "a payload").await {
+        Err(error) if error.kind == ErrorKind::TooLarge => error,
+        loaded => return loaded,
+    };
+    let value = slices::read(conn, hash, field, conn.headroom().await?).await?.ok_or(error)?;
+    record.set(field, String::from_utf8(value).ok().map(Content::Loaded));
     Ok(())
 }
 

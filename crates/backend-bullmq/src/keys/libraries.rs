@@ -7,10 +7,11 @@ use crate::keys::duplicates::History;
 use crate::layout::{bull_detect, flavor};
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::{Flavor, Keyspace};
-use crate::transport::value::{list, text};
+use crate::transport::value::{list, number, text};
 use onceover_backend::trace::Feature;
 use onceover_backend::{Assumption, Error, ErrorKind, JobState, Key};
 use redis::cmd;
+use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// BullMQ for Node.js has recorded its version since 3.16. A lower number comes from a port to another language.
@@ -63,10 +64,6 @@ impl Version {
         newest_first.into_iter().find(|feature| (major, minor) >= feature.bullmq_version())
     }
 
-    pub fn has_prioritized_set(self) -> bool {
-        self.0 >= Some((4, 0, 0))
-    }
-
     /// Returns why no new job can be added to the queue.
     pub fn add_refusal(self) -> Option<String> {
         let (major, ..) = self.0.filter(|(major, ..)| *major < 5)?;
@@ -117,6 +114,24 @@ pub async fn check_unrecorded_v3(conn: &Connection, keyspace: &Keyspace, version
         return Err(Error::new(ErrorKind::Forbidden, NO_PRIORITIES));
     }
     Ok(())
+}
+
+/// Returns whether the queue's workers are known to read the `prioritized` set. Without a recorded version, as with Python, that is shown
+/// by the set itself, or by a job whose `options` are newer than BullMQ 3.
+pub async fn uses_prioritized_set(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    version: Version,
+    options: &Value,
+) -> Result<bool, Error> {
+    if let Some((major, ..)) = version.0 {
+        return Ok(major >= 4);
+    }
+    if options["de"].is_object() {
+        return Ok(true);
+    }
+    let exists = conn.query_one(cmd("EXISTS").arg(keyspace.key("prioritized"))).await?;
+    Ok(number(&exists) == Some(1))
 }
 
 /// Decides for each key that has no TTL and no owner job whether the next add frees it. That depends on the library that sends the

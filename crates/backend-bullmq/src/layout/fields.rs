@@ -82,7 +82,7 @@ impl Record {
         Ok(())
     }
 
-    fn set(&mut self, field: &'static str, value: Option<Content>) {
+    pub fn set(&mut self, field: &'static str, value: Option<Content>) {
         match value {
             Some(value) => self.0.insert(field, value),
             None => self.0.remove(field),

@@ -13,6 +13,7 @@ pub mod locks;
 pub mod logs;
 pub mod recent_events;
 pub mod scan;
+pub mod slices;
 pub mod snapshot;
 pub mod state;
 pub mod ties;

@@ -158,6 +158,12 @@ fn server_error(code: &str, detail: &str, address: &Address) -> Error {
             ),
         ),
         "NOPERM" => (ErrorKind::Forbidden, explain_noperm(detail)),
+        "ERR" if detail.starts_with("ACL failure in script") => (ErrorKind::Forbidden, explain_noperm(detail)),
+        "ERR" if detail.contains("The user executing the script can't run this command") => (
+            ErrorKind::Forbidden,
+            "This Redis user may not run a command that the change needs. docs/bullmq.md lists the required permissions."
+                .to_owned(),
+        ),
         "EXECABORT" if detail.contains("NOPERM") => (ErrorKind::Forbidden, explain_noperm(detail)),
         "READONLY" => (
             ErrorKind::Forbidden,
