@@ -15,6 +15,7 @@ from kit.assertions import PATIENCE_S, same, until
 from kit.wire import Wire
 
 MODULES = os.path.join(ROOT, "tests", "sdk", "npm", "node_modules")
+BUNQUEUE_28 = os.path.join(ROOT, "tests", "attach", "npm", "node_modules", "bunqueue28")
 TOKEN = "a token"
 SILENT = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
 
@@ -57,9 +58,10 @@ class Postgres:
 
 
 class Server:
-    """bunqueue from npm."""
+    """bunqueue from npm. `package` is the folder of another version."""
 
-    def __init__(self, postgres=None, env=None):
+    def __init__(self, postgres=None, env=None, package=None):
+        self.package = package or os.path.join(MODULES, "bunqueue")
         self.env = env or {}
         self.folder, self.port = tempfile.TemporaryDirectory(prefix="onceover-bunqueue-"), reserve_port()
         self.file, self.url = os.path.join(self.folder.name, "data.db"), f"bunqueue://127.0.0.1:{self.port}"
@@ -75,7 +77,7 @@ class Server:
     def start(self):
         clean = {key: value for key, value in os.environ.items() if key not in NAMES}
         env = {"HOST": "127.0.0.1", "TCP_PORT": str(self.port), "HTTP_PORT": str(reserve_port()), "AUTH_TOKENS": TOKEN}
-        command = [os.path.join(MODULES, ".bin", "bun"), os.path.join(MODULES, "bunqueue", "dist", "cli", "index.js"), "start"]
+        command = [os.path.join(MODULES, ".bin", "bun"), os.path.join(self.package, "dist", "cli", "index.js"), "start"]
         self.process = subprocess.Popen(command, env={**clean, **env, **self.storage, **self.env}, **SILENT)
         try:
             self.wire = until("bunqueue listens", self._connect)

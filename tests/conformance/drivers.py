@@ -252,8 +252,8 @@ class Bunqueue(Protocol):
 
     unsupported = Protocol.unsupported | {"pastAdds", "cleanUnfinished", "addClient", "duplicatePayloads"}
 
-    def __init__(self, stack, postgres=None):
-        self.server = stack.enter_context(Server(postgres))
+    def __init__(self, stack, postgres=None, package=None):
+        self.server = stack.enter_context(Server(postgres, package=package))
         super().__init__(self.server.wire, self.server.port)
 
     def take(self, queue):

@@ -187,6 +187,12 @@ impl Warnings {
                 Some(Consequence::MayRunTwice { reason, .. }) if !is_replay => {
                     warnings.note = Some(format!("Older jobs with this key were not ruled out. {reason}"));
                 }
+                Some(Consequence::RunsTwice { other_job, .. }) if plan.prediction.is_key_unknown => {
+                    let job = code(&other_job);
+                    warnings.twin = Some(format!(
+                        "Job {job} has the same key. If it no longer holds that key, the work runs twice."
+                    ));
+                }
                 twin => warnings.twin = twin.map(|twin| visible_sentence(&twin.to_string())),
             }
         }

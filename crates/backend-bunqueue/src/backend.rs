@@ -1,6 +1,7 @@
 //! The backend for bunqueue servers and remote Onceover servers.
 
 use crate::bunqueue::background::Background;
+use crate::bunqueue::features::{Feature, UPGRADE};
 use crate::bunqueue::live::LiveAdds;
 use crate::onceover::adds::AddPages;
 use crate::onceover::rules::RuleClient;
@@ -115,7 +116,7 @@ impl Backend for BrokerBackend {
     }
 
     fn capabilities(&self) -> Capabilities {
-        let in_protocol = Capabilities::all()
+        let mut in_protocol = Capabilities::all()
             .without(Capability::Administer, LOCAL_ONLY)
             .without(Capability::Requeue, NOT_ON_CONNECTION)
             .without(Capability::RemoveFlow, NOT_ON_CONNECTION)
@@ -123,6 +124,10 @@ impl Backend for BrokerBackend {
             .without(Capability::Restore, "Released keys cannot be restored over this connection.")
             .without(Capability::RemoveCompleted, change::COMPLETED_NOT_REMOVABLE)
             .without(Capability::LiveCapture, "Live capture would show nothing more on this server.");
+        if self.client.lacks(Feature::KeyCommands) {
+            in_protocol = in_protocol
+                .without(Capability::Release, format!("This bunqueue version cannot release keys. {UPGRADE}"));
+        }
         match self.client.kind() {
             ServerKind::Onceover => in_protocol,
             ServerKind::Bunqueue => in_protocol
@@ -352,7 +357,9 @@ impl Writer for BrokerBackend {
     }
 
     async fn keeps_former_owner(&self) -> Result<bool, Error> {
-        Ok(self.client.kind() == ServerKind::Bunqueue && !bunqueue::postgres::is_in_use(&self.client).await?)
+        Ok(self.client.kind() == ServerKind::Bunqueue
+            && !self.client.lacks(Feature::KeyCommands)
+            && !bunqueue::postgres::is_in_use(&self.client).await?)
     }
 
     async fn work_versions(&self, jobs: &[Job]) -> Result<Option<Vec<String>>, Error> {

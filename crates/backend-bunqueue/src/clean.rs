@@ -3,7 +3,11 @@
 //! No command removes one completed job. `Clean` takes a minimum age and a count, starts with the oldest job, and passes over the jobs
 //! that others need. The age is measured when the command runs, so it also admits slightly newer jobs. If one of those may be outside
 //! the plan, the count must be exact, and each job is checked first.
+//!
+//! Without [`Feature::OrderedClean`], the command passes over no job, and starts with the one that was added first. Only the age can then
+//! protect a job that others need.
 
+use crate::bunqueue::features::{Feature, UPGRADE};
 use crate::change::wins_tie;
 use crate::connection::Command;
 use crate::old_jobs::aged_from;
@@ -34,6 +38,29 @@ impl Client {
         if batch.plan.cleanup.state != JobState::Completed {
             return Ok(Cleaned::of_outcomes(&self.change_jobs(batch.jobs, JobChange::Remove).await?));
         }
+        let Some(needed) = self.oldest_unprotected(batch.plan).await? else { return self.clean_completed(batch).await };
+        let is_clearly_older = |job: &Job| aged_from(job).saturating_add(LATENCY_MAX_MS) < aged_from(needed);
+        let (older, newer) = batch.jobs.split_at(batch.jobs.partition_point(is_clearly_older));
+        let cleaned = self.clean_completed(CleanBatch { jobs: older, ..batch }).await?;
+        let reason = format!(
+            "This bunqueue version could also remove job `{}`, which a waiting parent needs. {UPGRADE}",
+            needed.id
+        );
+        let refusal = newer.first().map(|job| (job.id.clone(), reason));
+        Ok(Cleaned { skipped: cleaned.skipped + newer.len() as u64, refusal, ..cleaned })
+    }
+
+    /// Returns the oldest completed job that a waiting parent needs, if `Clean` would not pass over it.
+    async fn oldest_unprotected<'a>(&self, plan: &'a CleanJobs) -> Result<Option<&'a Job>, Error> {
+        if !self.lacks(Feature::OrderedClean) {
+            return Ok(None);
+        }
+        let awaited = self.awaited_ids().await?;
+        let jobs = plan.targets.iter().map(|target| &target.job).chain(&plan.spared);
+        Ok(jobs.filter(|job| awaited.contains(&job.id)).min_by_key(|job| aged_from(job)))
+    }
+
+    async fn clean_completed(&self, batch: CleanBatch<'_>) -> Result<Cleaned, Error> {
         checked::retry(|| async {
             let removable = self.find_removable(batch).await?;
             let removed = self.remove_oldest(&batch.queue.name, &removable.jobs).await?;
@@ -81,6 +108,9 @@ impl Client {
 
     /// Returns for each job whether `Clean` may pass over it.
     async fn may_be_needed(&self, jobs: &[Job]) -> Result<Vec<bool>, Error> {
+        if self.lacks(Feature::OrderedClean) {
+            return Ok(vec![false; jobs.len()]);
+        }
         let Some(dependents) = self.result_readers().await? else { return Ok(vec![true; jobs.len()]) };
         let mut needed = Vec::with_capacity(jobs.len());
         for job in jobs {

@@ -6,6 +6,7 @@
 //! If a list contains jobs that are waiting for children or are still in bunqueue's write buffer, bunqueue rereads the list from the
 //! beginning for every page.
 
+use crate::bunqueue::features::{Feature, UPGRADE};
 use crate::bunqueue::numbers;
 use crate::cache::{ListId, ListStart, Row};
 use crate::{Client, listed_options, parse};
@@ -44,6 +45,8 @@ pub struct JobList {
     /// Rows of `start` that are not in the cache yet, because no large row has come so far.
     unstored: Vec<Row>,
     has_large_rows: bool,
+    /// Whether the server counts jobs in this state, but cannot list them.
+    has_unlisted_jobs: bool,
 }
 
 /// What the previous pass found, as far as this pass has not reached it.
@@ -75,6 +78,7 @@ impl JobList {
             start: ListStart::default(),
             unstored: Vec::new(),
             has_large_rows: false,
+            has_unlisted_jobs: false,
         }
     }
 
@@ -99,6 +103,10 @@ impl JobList {
     }
 
     pub fn omission(&self) -> Option<Omission> {
+        if self.has_unlisted_jobs {
+            let error = Error::new(ErrorKind::Other, format!("This bunqueue version does not list them. {UPGRADE}"));
+            return Some(Omission::Unreadable { part: "failed jobs".to_owned(), error });
+        }
         self.cursor.omission(parse::queue(&self.id.queue))
     }
 
@@ -122,6 +130,9 @@ impl JobList {
 
     /// Returns the next rows. After an error, the next call continues at the same position.
     pub async fn next(&mut self) -> Result<Vec<Row>, Error> {
+        if self.id.state == JobState::Failed && self.client.lacks(Feature::FailedJobList) {
+            self.has_unlisted_jobs = self.client.job_counts(&self.id.queue).await?["failed"].as_u64() > Some(0);
+        }
         if self.uses_cache && !self.has_started {
             self.load_cache().await?;
             self.has_started = true;

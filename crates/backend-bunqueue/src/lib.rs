@@ -67,6 +67,7 @@ pub use crate::push::Push;
 pub use crate::response::{Rejection, Response};
 pub use crate::subscription::{AddEvent, Subscription};
 
+use crate::bunqueue::features::{Feature, MissingFeatures};
 use crate::cache::Cache;
 use crate::links::LinkCache;
 use onceover_backend::{BoxFuture, Error, ErrorKind, IdentityCheck};
@@ -88,6 +89,7 @@ pub struct Client {
     cache: Arc<Mutex<Cache>>,
     links: Arc<LinkCache>,
     kind: ServerKind,
+    missing_features: MissingFeatures,
     uses_postgres: Arc<OnceLock<bool>>,
     title: String,
     version: Option<String>,
@@ -116,18 +118,17 @@ impl Client {
                     return Err(Error::new(ErrorKind::Forbidden, message));
                 }
             };
-            let version = hello["version"]
-                .as_str()
-                .filter(|_| kind == ServerKind::Bunqueue)
-                .map(|version| format!("bunqueue {version}"));
+            let version = hello["version"].as_str().filter(|_| kind == ServerKind::Bunqueue);
+            let missing_features = MissingFeatures::detect(&connection, version.unwrap_or_default()).await?;
             Ok(Client {
                 connection: Arc::new(connection),
                 cache: Arc::default(),
                 links: Arc::default(),
                 kind,
+                missing_features,
                 uses_postgres: Arc::default(),
                 title,
-                version,
+                version: version.map(|version| format!("bunqueue {version}")),
             })
         })
     }
@@ -151,6 +152,10 @@ impl Client {
 
     pub fn kind(&self) -> ServerKind {
         self.kind
+    }
+
+    fn lacks(&self, feature: Feature) -> bool {
+        self.missing_features.contains(feature)
     }
 
     /// Returns the server's name and endpoint, without the token.

@@ -1,9 +1,11 @@
 //! Finds the links of jobs. A job's record does not name the jobs that depend on it, so those are found among the waiting parents.
 
+use crate::bunqueue::features::{Feature, UPGRADE};
 use crate::bunqueue::numbers;
 use crate::{Client, JobList, Row, ServerKind, replay};
 use onceover_backend::{
-    Consequence, Error, FAILED_NOT_EDITABLE, Job, JobAction, JobChange, JobLinks, JobState, Refusal, WaitingParent,
+    Consequence, Error, ErrorKind, FAILED_NOT_EDITABLE, Job, JobAction, JobChange, JobLinks, JobState, Refusal,
+    WaitingParent,
 };
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -65,6 +67,14 @@ impl Client {
             if job.state == JobState::Failed {
                 if self.kind() == ServerKind::Bunqueue {
                     found.unsupported.push((JobAction::Edit, FAILED_NOT_EDITABLE.to_owned()));
+                }
+                if self.lacks(Feature::FailedJobRemoval) {
+                    let reason = format!("This bunqueue version cannot remove selected failed jobs. {UPGRADE}");
+                    // A cleanup would count the job as one that other jobs need.
+                    if actions == [JobAction::Clean] {
+                        return Err(Error::new(ErrorKind::Forbidden, reason));
+                    }
+                    found.unsupported.push((JobAction::Change(JobChange::Remove), reason));
                 }
                 found.consequences.extend((job.links.stalls > 0).then_some(Consequence::MayHaveSucceeded));
                 found.consequences.extend(job.links.expires_at.map(|_| Consequence::MayExpire));
@@ -131,6 +141,11 @@ impl Client {
     pub(crate) async fn dependents(&self, ids: &[String]) -> Result<Vec<Vec<String>>, Error> {
         let awaited = &self.awaited_jobs().await?.awaited;
         Ok(ids.iter().map(|id| awaited.get(id).cloned().unwrap_or_default()).collect())
+    }
+
+    /// Returns the IDs of the jobs that waiting parents depend on.
+    pub(crate) async fn awaited_ids(&self) -> Result<HashSet<String>, Error> {
+        Ok(self.awaited_jobs().await?.awaited.keys().cloned().collect())
     }
 
     /// Records each failed dependency whose failure the job does not ignore.

@@ -20,6 +20,11 @@ impl Rejection {
         matches!(&*self.reason, "Job not found" | "Cron job not found")
     }
 
+    /// Returns the command's name if the server does not have it.
+    pub(crate) fn unknown_command(&self) -> Option<&str> {
+        self.reason.strip_prefix("Unknown command: ")
+    }
+
     /// Returns whether `Cancel` found no job that it could remove.
     pub(crate) fn is_not_cancelable(&self) -> bool {
         self.reason == "Job not found or cannot be cancelled"
@@ -53,6 +58,12 @@ impl Rejection {
 
 impl From<Rejection> for Error {
     fn from(rejection: Rejection) -> Error {
+        if let Some(command) = rejection.unknown_command() {
+            let message = format!(
+                "The server is too old for this request, which needs the command {command}. Upgrade the server."
+            );
+            return Error::new(ErrorKind::Other, message);
+        }
         Error::new(ErrorKind::Other, format!("The broker returned an error: {}", explain_rejection(&rejection.reason)))
     }
 }

@@ -97,6 +97,7 @@ impl Guarded {
                 (total.removed, total.skipped) = (total.removed + cleaned.removed, total.skipped + cleaned.skipped);
                 total.kept += cleaned.kept;
                 total.unreachable += cleaned.unreachable;
+                total.refusal = total.refusal.take().or(cleaned.refusal);
                 for (job, outcome) in jobs.iter().zip(cleaned.outcomes) {
                     if let Outcome::Refused(reason) = outcome {
                         total.refusal.get_or_insert_with(|| (job.id.clone(), reason));

@@ -1,8 +1,8 @@
 //! Predicts the decision for an add. Dry runs, replays, plans and `why` all use [`decide_duplicate`], which applies the engine's rule sets.
 
 use crate::{
-    AddKey, Backend, BoxFuture, Consequence, Dedup, ErrorKind, Guarded, JobAction, JobChange, JobState, Key, Loss,
-    PreparedAdd, Result, System,
+    AddKey, Backend, BoxFuture, Consequence, Dedup, Error, ErrorKind, Guarded, JobAction, JobChange, JobState, Key,
+    Loss, PreparedAdd, Result, System,
 };
 use onceover_engine::DedupDecision;
 use onceover_engine::api::effects::AddRecord;
@@ -20,6 +20,8 @@ pub struct Prediction {
     pub decision: DecisionCode,
     /// The held key or job ID on which the decision rests.
     pub held: Option<Key>,
+    /// Whether the key could not be looked up. The decision then assumes that it is free.
+    pub is_key_unknown: bool,
     /// Whether the add would replace the key's owner if it had `replace`.
     pub can_replace: bool,
     pub losses: Vec<Loss>,
@@ -176,8 +178,13 @@ impl Guarded {
         }
         let Some(key) = &prediction.add.key else { return Ok(()) };
         let held = match self.key(queue, key).await {
-            // The search for a twin reports this doubt, and the add deletes no job that the preview has not named.
-            Err(error) if error.kind == ErrorKind::TooLarge && self.system() == System::Bunqueue => None,
+            // The add deletes no job that the preview has not named.
+            Err(Error { kind: ErrorKind::TooLarge | ErrorKind::Forbidden, .. })
+                if self.system() == System::Bunqueue =>
+            {
+                prediction.is_key_unknown = true;
+                None
+            }
             held => held?,
         };
         let Some(held) = held.filter(Key::blocks_adds) else { return Ok(()) };

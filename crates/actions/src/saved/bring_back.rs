@@ -29,7 +29,8 @@ const MAY_BE_OLDER: &str =
     "If another client edited the job or reused its ID during the removal, the copy has the earlier version.";
 const OTHER_REPLAY: &str =
     "has replayed the job's add, with a name or payload that differs from the copy. It may already have done the work.";
-const DROPS_REPLACE: &str = "The server uses PostgreSQL, so the job comes back without its `replace` option.";
+const DROPS_REPLACE: &str =
+    "On PostgreSQL and on old bunqueue versions, the job comes back without its `replace` option.";
 const NEW_NODE: &str = "Redis may have had a failover since the removal.";
 const MAY_BE_ROLLED_BACK: &str =
     "If the server has lost recent writes, the job may have returned to its queue, and its work may run twice.";

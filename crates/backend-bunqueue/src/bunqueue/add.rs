@@ -1,6 +1,7 @@
 //! Sends an add. bunqueue has no conditional add, so [`AddRequest::may_delete`] is checked just before, and an add with `replace` is
 //! sent in a form that cannot delete another job.
 
+use super::features::Feature;
 use super::keys::owner_id;
 use super::sent_add::SentAdd;
 use super::{held_id, numbers, postgres, replace_by_id, take_key};
@@ -10,6 +11,9 @@ use crate::{Client, Push, checked, parse};
 use onceover_backend::interrupt::cancelable;
 use onceover_backend::{AddRequest, AddResult, Decision, Error, Job, JobState};
 use serde_json::json;
+
+const REPLACE_NOT_SENT: &str =
+    "This bunqueue version cannot name the job that `replace` would delete, so that option was not sent.";
 
 /// See [`Writer::work_versions`](onceover_backend::Writer::work_versions).
 pub async fn work_versions(client: &Client, jobs: &[Job]) -> Result<Vec<String>, Error> {
@@ -70,9 +74,22 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
     }
     match job.key.as_deref().filter(|key| job.replace && !key.is_empty()) {
         None => send_unchanged(client, request).await,
+        Some(_) if client.lacks(Feature::KeyCommands) => send_without_replace(client, request).await,
         Some(_) if postgres::is_in_use(client).await? => replace_by_id::send(client, request).await,
         Some(key) => take_key::send(client, request, key).await,
     }
+}
+
+async fn send_without_replace(client: &Client, request: &AddRequest) -> Result<Option<AddResult>, Error> {
+    let mut fields = Push::from(request).fields;
+    fields["dedup"]["replace"] = false.into();
+    let mut plain = AddRequest { options: Some(fields.to_string()), ..request.clone() };
+    plain.job.replace = false;
+    let added = send_unchanged(client, &plain).await?;
+    Ok(added.map(|mut added| {
+        added.notes.push(REPLACE_NOT_SENT.to_owned());
+        added
+    }))
 }
 
 async fn send_unchanged(client: &Client, request: &AddRequest) -> Result<Option<AddResult>, Error> {

@@ -1,6 +1,7 @@
 //! Finds keys through the jobs that hold them. bunqueue cannot list keys, but a key never outlives its job, so scanning the
 //! unfinished jobs finds them all.
 
+use super::features::{Feature, UPGRADE};
 use super::{numbers, postgres};
 use crate::packed::pack;
 use crate::push::Push;
@@ -94,6 +95,7 @@ impl KeyPages {
             self.jobs.clear();
             return Ok(Vec::new());
         }
+        require_lookups(&self.client)?;
         // This request also reconnects, which `send_all` does not.
         let now = self.client.now().await?;
         // One round trip per page lets the list keep ahead of the workers.
@@ -171,6 +173,7 @@ async fn describe(
 /// An owner that is replaced between the two reads is missing, although its key is still held.
 pub(super) async fn read_owner(client: &Client, queue: &str, key: &str) -> Result<Option<Row>, Error> {
     const ATTEMPTS_MAX: usize = 20;
+    require_lookups(client)?;
     let mut missing = None;
     for _ in 0..ATTEMPTS_MAX {
         let id = owner_id(client, queue, key).await?;
@@ -181,6 +184,14 @@ pub(super) async fn read_owner(client: &Client, queue: &str, key: &str) -> Resul
         missing = Some(id);
     }
     Err(Error::new(ErrorKind::Other, format!("The owner of key `{key}` kept changing while it was read. Try again.")))
+}
+
+/// A key cannot be inferred from the jobs either, because such a server still lists the jobs that `replace` has deleted.
+fn require_lookups(client: &Client) -> Result<(), Error> {
+    if client.lacks(Feature::KeyCommands) {
+        return Err(Error::new(ErrorKind::Forbidden, format!("This bunqueue version cannot look up keys. {UPGRADE}")));
+    }
+    Ok(())
 }
 
 /// Reads keys and job IDs again, and returns them in the same order.
@@ -209,12 +220,16 @@ pub async fn confirm(client: &Client, row: &Row, now: i64) -> Result<Option<Key>
     Ok(Some(key))
 }
 
+/// Also returns `None` if the server cannot look up keys.
 pub async fn owner_id(client: &Client, queue: &str, key: &str) -> Result<Option<String>, Error> {
     Ok(find_held(client, queue, key).await?.map(|(_, owner)| owner))
 }
 
 /// Returns a key as the server holds it, and its owner's ID.
 async fn find_held(client: &Client, queue: &str, key: &str) -> Result<Option<(Value, String)>, Error> {
+    if client.lacks(Feature::KeyCommands) {
+        return Ok(None);
+    }
     for form in client.name_forms(key) {
         let response = client.connection().query(owner_request(queue, &form)).await?;
         if let Some(owner) = numbers::to_text(&response["data"]["jobId"]) {

@@ -4,6 +4,7 @@
 pub mod add;
 pub mod background;
 pub mod failed_ids;
+pub mod features;
 mod former_owner;
 pub mod held_id;
 pub mod keys;

@@ -95,9 +95,15 @@ impl<'a> SentAdd<'a> {
 
 /// Returns whether a job's name or payload is known to differ from that of an add.
 fn has_other_work(push: &Push, record: &Value) -> bool {
-    // Without a name, the server takes one out of the payload.
-    let (Some(sent), Some(stored)) = (push.fields["name"].as_str(), record["name"].as_str()) else { return false };
-    sent != stored || push.data.as_deref().is_some_and(|data| !is_same_value(&to_json_value(data), &record["data"]))
+    let has_other_data =
+        || push.data.as_deref().is_some_and(|data| !is_same_value(&to_json_value(data), &record["data"]));
+    match (push.fields["name"].as_str(), record["name"].as_str()) {
+        (Some(sent), Some(stored)) => sent != stored || has_other_data(),
+        // Without a name, the server takes one out of the payload.
+        (None, Some(_)) => false,
+        // An old server has no names.
+        (_, None) => record.is_object() && has_other_data(),
+    }
 }
 
 /// Ignores how numbers are encoded, and the fields that the server adds or renames, such as `__parentId`.

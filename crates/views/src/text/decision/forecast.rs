@@ -33,6 +33,7 @@ pub fn predicted_headline(prediction: &Prediction) -> &'static str {
         {
             "This add will be deduplicated, because BullMQ replaces only delayed jobs."
         }
+        DecisionCode::Created if prediction.is_key_unknown => "This add will create a job unless its key is held.",
         decision => match decision.outcome() {
             Outcome::Created => "This add will create a job.",
             Outcome::Deduplicated => "This add will be deduplicated.",
@@ -61,6 +62,8 @@ pub fn predicted_reason(prediction: &Prediction) -> String {
         return format!("{origin}{}{ttl}", holder(held));
     }
     let reason = match (&add.key, prediction.has_custom_id, add.is_from_rule) {
+        _ if prediction.is_key_unknown && add.dedup.replace => "The key cannot be looked up, so no job is replaced.",
+        _ if prediction.is_key_unknown => "The key cannot be looked up.",
         (Some(_), _, true) => "The add is not a duplicate under the queue's rule.",
         (Some(_), _, false) => "The key is not in use.",
         (None, true, _) => "The job ID does not block this add.",
