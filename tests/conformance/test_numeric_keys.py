@@ -118,6 +118,21 @@ def test_failed_jobs_that_share_an_id_are_not_changed(t, ids):
     same({copy["id"] for copy in copies(t.address) if copy["id"].startswith(str(ids[0]))}, set(others))
 
 
+@pytest.mark.parametrize("server", [SQLITE])
+def test_a_shared_id_is_found_beyond_the_limit_of_the_search(t):
+    for job in ("55", 55, "56", 57):
+        t.server.add_in_state("q", "failed", data={"v": repr(job)}, jobId=job)
+    # The search starts with the newest jobs.
+    for _ in range(18):
+        t.server.add_in_state("q", "failed", data={"text": "x" * 1_000_000})
+    for command, code in ((["remove"], 3), (["add", "--data", "{}", "--job-id"], 1)):
+        contains(" ".join(run(*in_queue(t, *command, "55", "--yes"), code=code).stderr.split()), "Two jobs have this ID")
+    for job in ("56", "57"):
+        run(*in_queue(t, "remove", job, "--yes"))
+    counts = t.server._call("GetJobCounts", queue="q")["counts"]
+    same({state: count for state, count in counts.items() if count}, {"failed": 20})
+
+
 def test_jobs_that_share_an_id_across_queues_are_not_changed():
     """After a restart, only the database has the waiting job."""
     with contextlib.ExitStack() as stack:

@@ -4,7 +4,7 @@
 use super::features::Feature;
 use super::keys::owner_id;
 use super::sent_add::SentAdd;
-use super::{held_id, numbers, postgres, replace_by_id, take_key};
+use super::{failed_ids, held_id, numbers, postgres, replace_by_id, take_key};
 use crate::connection::Command;
 use crate::push::push_result;
 use crate::{Client, Push, checked, parse};
@@ -68,8 +68,13 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
             return Ok(Some(AddResult::new(Decision::ExistingJobId, used.key)));
         }
         let failed = cancelable(read_job(client, id)).await?.filter(|job| job.state == JobState::Failed);
-        if failed.is_some_and(|failed| !may_delete(request, &failed)) {
-            return Ok(None);
+        if let Some(failed) = failed {
+            if !may_delete(request, &failed) {
+                return Ok(None);
+            }
+            if cancelable(failed_ids::is_shared(client, &failed)).await? {
+                return Err(Error::invalid("jobId", held_id::SHARED_ID));
+            }
         }
     }
     match job.key.as_deref().filter(|key| job.replace && !key.is_empty()) {

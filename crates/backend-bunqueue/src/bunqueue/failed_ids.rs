@@ -1,11 +1,14 @@
 //! Finds two failed jobs that [share an ID](super::held_id). Only the lists show both, because a read by either form of the ID returns the
 //! job that failed last. They can be in different queues.
 
+use super::features::Feature;
+use super::take_key::PLACEHOLDER;
 use super::{numbers, postgres};
 use crate::page_size::size_of_value;
 use crate::{Client, job_list, parse};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Error, ErrorKind, Job, JobState, ListCursor, hash_of};
+use serde_json::json;
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
@@ -16,11 +19,19 @@ const SEARCH_REQUESTS_MAX: usize = 500;
 /// The jobs of a bulk change share one search for this long.
 const SEARCH_AGE_MAX: Duration = Duration::from_secs(60);
 
-/// Returns whether `job` has failed, and so has another job with its ID. A job beyond the search's limits is missed, because a large
-/// server must not block a removal.
+/// Returns whether `job` has failed, and so has another job with its ID. Only a confirmed change may call this, because it can send a
+/// [probe](has_both_forms).
 pub async fn is_shared(client: &Client, job: &Job) -> Result<bool, Error> {
+    match search(client, job).await? {
+        Some(is_shared) => Ok(is_shared),
+        None => has_both_forms(client, job).await,
+    }
+}
+
+/// Works like [`is_shared`], but only reads. Returns `None` if the search reached its limits.
+pub async fn search(client: &Client, job: &Job) -> Result<Option<bool>, Error> {
     if job.state != JobState::Failed || client.name_forms(&job.id).len() == 1 || postgres::is_in_use(client).await? {
-        return Ok(false);
+        return Ok(Some(false));
     }
     if let Some(ids) = client.cache().failed_ids.as_ref().filter(|ids| ids.covers(job)) {
         return Ok(ids.is_shared(&job.id));
@@ -29,6 +40,29 @@ pub async fn is_shared(client: &Client, job: &Job) -> Result<bool, Error> {
     let is_shared = ids.is_shared(&job.id);
     client.cache().failed_ids = Some(ids);
     Ok(is_shared)
+}
+
+/// Asks the validation of `dependsOn`, which is the only command that tells the two forms of a failed job's ID apart. The probe depends on
+/// itself last, so it is always rejected, with an error that names its first invalid dependency.
+async fn has_both_forms(client: &Client, job: &Job) -> Result<bool, Error> {
+    // An older server may not validate a batch.
+    if client.lacks(Feature::KeyCommands) {
+        return Ok(false);
+    }
+    let forms = numbers::forms(&job.id);
+    let dependencies = [&forms[..], &[PLACEHOLDER.into()]].concat();
+    let probe = json!({ "customId": PLACEHOLDER, "data": {}, "dependsOn": dependencies });
+    let response =
+        client.connection().try_query(json!({ "cmd": "PUSHB", "queue": job.queue.name, "jobs": [probe] })).await?;
+    if !response.is_err_and(|rejection| rejection.reason.contains("cannot depend on itself")) {
+        return Ok(false);
+    }
+    for id in forms {
+        if client.connection().query(json!({ "cmd": "GetState", "id": id })).await?["state"] != "failed" {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// A server's failed jobs whose IDs can be numbers.
@@ -108,7 +142,8 @@ impl FailedIds {
         self.jobs.get(&job.id).is_some_and(|jobs| jobs.iter().any(|listed| listed.added_at == job.added_at))
     }
 
-    fn is_shared(&self, id: &str) -> bool {
-        self.jobs.get(id).is_some_and(|jobs| jobs.len() > 1)
+    fn is_shared(&self, id: &str) -> Option<bool> {
+        let is_shared = self.jobs.get(id).is_some_and(|jobs| jobs.len() > 1);
+        (is_shared || self.is_complete).then_some(is_shared)
     }
 }

@@ -46,7 +46,7 @@ pub async fn find(client: &Client, id: Value) -> Result<Option<Value>, Error> {
     let Some(text) = text else { return Ok(Some(id)) };
     let Some(record) = client.record(&text).await? else { return Ok(Some(id)) };
     if let Some(job) = parse::job(&record)
-        && failed_ids::is_shared(client, &job).await?
+        && failed_ids::search(client, &job).await? == Some(true)
     {
         return Ok(None);
     }
