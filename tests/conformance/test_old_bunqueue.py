@@ -73,3 +73,44 @@ def test_a_cleanup_keeps_the_completed_job_that_a_parent_needs(t):
     assert [t.server.state("q", job) for job in (old, needed, newer)] == [None, "completed", "completed"]
     t.server.complete("other", t.server.take("other"))
     assert t.server.wire.call("PULL", queue="parents", timeout=20_000)["job"]["id"] == parent
+
+
+def test_the_ui_does_not_call_an_unreadable_key_free(t):
+    t.server.add("q", key="k")
+    t.connect()
+    t.wait("the key scan has failed", lambda: [row["key"]["isUnknown"] for row in t.rows("jobs")] == [True])
+
+
+@pytest.fixture
+def oldest(t):
+    """Imitates bunqueue 2.7.14, which counts no waiting parents and lists no failed jobs."""
+    def imitate(command, forward):
+        response = forward(command)
+        if command["cmd"] == "Hello":
+            response["version"] = "2.7.14"
+        elif command["cmd"] == "GetJobCounts":
+            response["counts"]["waiting-children"] = 0
+        elif command["cmd"] == "GetJobs" and command["state"] == ["failed"]:
+            response["jobs"] = []
+        return response
+
+    with Relay(t.server.port, imitate) as relay:
+        t.address = t.server.address(port=relay.port)
+        yield
+
+
+def test_wrong_counts_and_lists_give_no_false_all_clear(t, oldest):
+    needed = t.server.add_in_state("q", "completed")
+    t.server.add("parents", dependsOn=[needed, t.server.add("other")])
+    contains(run(*in_queue(t, "clean", "--older-than=0", "--yes")).stderr, "Kept 1 job")
+    run(*in_queue(t, "jobs"))
+    t.server.add_in_state("q", "failed")
+    contains(run(*in_queue(t, "jobs"), code=1).stderr, "Skipped failed jobs", UPGRADE)
+
+
+def test_a_job_that_the_server_cannot_take_does_not_stop_the_others(t, oldest):
+    jobs = [t.server.add("q", **options) for options in ({"jobId": "reused"}, {"backoff": {"type": "fixed", "delay": 50}}, {"jobId": "last"})]
+    output = run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr
+    t.server.add_in_state("q", "completed", jobId="reused")
+    undo(output, code=3)
+    assert {row["id"]: row["saved"]["broughtBackAs"] for row in copies(t.address)} == dict.fromkeys(jobs) | {"last": "last"}

@@ -39,10 +39,12 @@ def test_a_full_redis_sends_copies_in_slices(t, command):
 @on("bullmq")
 @pytest.mark.parametrize("policy", ["allkeys-lru", "noeviction"])
 def test_slices_harm_no_other_client(t, policy):
-    data = {"text": "x" * 1_500_000}
+    data = {"text": "x" * 5_000_000}
     t.server.add("q", data)
     with nearly_full(t.server.redis, policy, free=1_000_000, password=t.server.redis.options["requirepass"]):
         output = run(*in_queue(t, *CLEAN)).stderr
+        # Redis 8 counts this memory toward `maxmemory`.
+        assert info(t.server.redis, "used_memory_vm_eval") < 1_000_000
     undo(output)
     assert waiting_payloads(t) == [data]
 

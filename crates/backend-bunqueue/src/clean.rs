@@ -55,7 +55,12 @@ impl Client {
         if !self.lacks(Feature::OrderedClean) {
             return Ok(None);
         }
-        let awaited = self.awaited_ids().await?;
+        let Some(awaited) = self.awaited_ids().await? else {
+            let message = format!(
+                "Cannot check all waiting parents, and this bunqueue version would remove the completed jobs that they need. {UPGRADE}"
+            );
+            return Err(Error::new(ErrorKind::Forbidden, message));
+        };
         let jobs = plan.targets.iter().map(|target| &target.job).chain(&plan.spared);
         Ok(jobs.filter(|job| awaited.contains(&job.id)).min_by_key(|job| aged_from(job)))
     }

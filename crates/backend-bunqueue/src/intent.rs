@@ -1,7 +1,8 @@
 //! Finds the refusals of a server before a change is sent.
 
+use crate::bunqueue::features::{Feature, UPGRADE};
 use crate::{Client, Push, ServerKind};
-use onceover_backend::{Error, Intent, QueueName};
+use onceover_backend::{Error, Intent, JobState, QueueName};
 use serde_json::{Value, json};
 
 impl Client {
@@ -13,10 +14,31 @@ impl Client {
         let Intent::Add { request, is_duplicate } = intent else { return Ok(()) };
         let push = Push::from(request);
         match self.kind() {
-            ServerKind::Bunqueue => crate::bunqueue::limits::check(&push),
+            ServerKind::Bunqueue => {
+                crate::bunqueue::limits::check(&push)?;
+                self.check_features(request.job.id.as_deref(), &push.fields).await
+            }
             ServerKind::Onceover if is_duplicate => Ok(()),
             ServerKind::Onceover => self.check_group(queue, &push.fields).await,
         }
+    }
+
+    async fn check_features(&self, id: Option<&str>, fields: &Value) -> Result<(), Error> {
+        if self.lacks(Feature::BackoffObject) && fields["backoff"].is_object() {
+            return Err(Error::invalid(
+                "backoff",
+                format!("This bunqueue version rejects a `backoff` with a type. {UPGRADE}"),
+            ));
+        }
+        if let Some(id) = id.filter(|_| self.lacks(Feature::IdReuse))
+            && self.state(id).await? == Some(JobState::Completed)
+        {
+            let message = format!(
+                "A completed job has the ID `{id}`. Reusing it would stop this bunqueue version from storing jobs. {UPGRADE}"
+            );
+            return Err(Error::invalid("jobId", message));
+        }
+        Ok(())
     }
 
     async fn check_group(&self, queue: &QueueName, fields: &Value) -> Result<(), Error> {

@@ -45,7 +45,7 @@ pub struct JobList {
     /// Rows of `start` that are not in the cache yet, because no large row has come so far.
     unstored: Vec<Row>,
     has_large_rows: bool,
-    /// Whether the server counts jobs in this state, but cannot list them.
+    /// Whether the server counts more jobs than it has listed.
     has_unlisted_jobs: bool,
 }
 
@@ -104,8 +104,9 @@ impl JobList {
 
     pub fn omission(&self) -> Option<Omission> {
         if self.has_unlisted_jobs {
-            let error = Error::new(ErrorKind::Other, format!("This bunqueue version does not list them. {UPGRADE}"));
-            return Some(Omission::Unreadable { part: "failed jobs".to_owned(), error });
+            let error =
+                Error::new(ErrorKind::Other, format!("This bunqueue version does not list them all. {UPGRADE}"));
+            return Some(Omission::Unreadable { part: format!("{} jobs", self.id.state.as_str()), error });
         }
         self.cursor.omission(parse::queue(&self.id.queue))
     }
@@ -130,9 +131,6 @@ impl JobList {
 
     /// Returns the next rows. After an error, the next call continues at the same position.
     pub async fn next(&mut self) -> Result<Vec<Row>, Error> {
-        if self.id.state == JobState::Failed && self.client.lacks(Feature::FailedJobList) {
-            self.has_unlisted_jobs = self.client.job_counts(&self.id.queue).await?["failed"].as_u64() > Some(0);
-        }
         if self.uses_cache && !self.has_started {
             self.load_cache().await?;
             self.has_started = true;
@@ -213,6 +211,7 @@ impl JobList {
             page_request(&self.id, self.cursor.offset(limit as usize) as u64, limit)
         };
         let page = self.client.connection.query_page(&mut self.size, request).await?;
+        let counted = self.doubtful_count().await?;
         let listed = parse::listed_jobs(&page.response, |record| {
             let mut row = Row::new(record)?;
             if self.with_options {
@@ -224,6 +223,7 @@ impl JobList {
         let limit = page.limit.max(self.page_rows_min) as usize;
         let rows: Vec<Row> = self.cursor.unseen(&identities, limit, listed).into_iter().flatten().collect();
         self.cursor.advance(&identities, limit);
+        self.has_unlisted_jobs = self.is_at_end() && counted > self.cursor.position() as u64;
         self.has_large_rows |= page.was_retried;
         let is_downloaded = |cached: &Row| rows.iter().any(|row| row.job.id == cached.job.id);
         if let Some(reached) = self.cached.run.iter().rposition(is_downloaded) {
@@ -231,6 +231,15 @@ impl JobList {
             self.cached.is_behind = false;
         }
         Ok(rows)
+    }
+
+    /// Returns the server's count of the jobs if its list may lack some, and otherwise 0.
+    async fn doubtful_count(&self) -> Result<u64, Error> {
+        let ListId { queue, state, .. } = &self.id;
+        if !self.client.lacks(Feature::CompleteLists) || !matches!(state, JobState::Failed | JobState::Prioritized) {
+            return Ok(0);
+        }
+        Ok(self.client.job_counts(queue).await?[state.as_str()].as_u64().unwrap_or(0))
     }
 
     fn update_cache(&mut self, rows: &[Row]) {

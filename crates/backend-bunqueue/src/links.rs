@@ -143,9 +143,10 @@ impl Client {
         Ok(ids.iter().map(|id| awaited.get(id).cloned().unwrap_or_default()).collect())
     }
 
-    /// Returns the IDs of the jobs that waiting parents depend on.
-    pub(crate) async fn awaited_ids(&self) -> Result<HashSet<String>, Error> {
-        Ok(self.awaited_jobs().await?.awaited.keys().cloned().collect())
+    /// Returns the IDs of the jobs that waiting parents depend on. Returns `None` if they cannot all be read.
+    pub(crate) async fn awaited_ids(&self) -> Result<Option<HashSet<String>>, Error> {
+        let search = self.awaited_jobs().await?;
+        Ok((!search.is_incomplete).then(|| search.awaited.keys().cloned().collect()))
     }
 
     /// Records each failed dependency whose failure the job does not ignore.
@@ -274,7 +275,7 @@ impl Client {
         let mut parents = 0;
         let counts = self.job_counts_of_all(&queues).await?;
         for (queue, counts) in queues.into_iter().zip(counts) {
-            if counts[state.as_str()].as_u64().unwrap_or(0) == 0 {
+            if counts[state.as_str()].as_u64().unwrap_or(0) == 0 && !self.lacks(Feature::CompleteLists) {
                 continue;
             }
             let mut list = JobList::for_change(self.clone(), queue.name, state);

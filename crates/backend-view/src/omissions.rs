@@ -56,6 +56,11 @@ impl Cache {
         self.omissions.get(&Source::Keys).is_some_and(Vec::is_empty) && self.limits.excess == Tally::default()
     }
 
+    pub fn has_unreadable_keys(&self) -> bool {
+        let mut omissions = self.omissions.get(&Source::Keys).into_iter().flatten();
+        omissions.any(|omission| matches!(omission, Omission::Unreadable { .. }))
+    }
+
     /// Returns whether every queue and stuck key that the user may read has been read.
     pub fn has_whole_lists(&self) -> bool {
         let mut omissions =

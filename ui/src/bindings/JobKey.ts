@@ -7,6 +7,10 @@ export type JobKey = { key: string,
  */
 held: boolean, 
 /**
+ * Whether the keys could not be read, so that the job may own the key although `held` is false.
+ */
+isUnknown: boolean, 
+/**
  * The key's owner, if that is another job.
  */
 holderId: string | null, ttlMs: number | null, expiresAt: number | null, 

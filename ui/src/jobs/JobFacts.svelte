@@ -85,10 +85,11 @@
         <button class="link" type="button" onclick={() => go('jobs', { open: holder })}
           ><Ident text={holder} id max={20} /></button
         >
+      {:else if key.isUnknown}Unknown
       {:else}No, the key is free{/if}
     </dd>
     <dt>Strategy</dt>
-    <dd>{strategyName(key.strategy)}{key.ttlMs !== null ? `, TTL ${span(key.ttlMs)}` : ', no TTL'}</dd>
+    <dd>{strategyName(key.strategy)}{key.ttlMs !== null ? `, TTL ${span(key.ttlMs)}` : key.strategy ? ', no TTL' : ''}</dd>
     <dt>Duplicates</dt>
     <dd class="line" data-testid="jobs.duplicates">
       {#if !here()}{plural(key.absorbed, 'add')}

@@ -351,7 +351,7 @@
       {#if row.key}
         <span class="pair key {row.key.held ? 't2' : 't3'}">
           {#if row.key.held}<TimeLeft expiresAt={row.key.expiresAt} ttlMs={row.key.ttlMs} brief />
-          {:else}<span class="pair" title="This job no longer holds the key"
+          {:else if !row.key.isUnknown}<span class="pair" title="This job no longer holds the key"
               ><Icon name="unlock" size={16} /><span class="sr">No longer held:</span></span
             >{/if}
           <Ident text={row.key.key} room={width - ICON_PX} />

@@ -257,6 +257,7 @@ export function jobRow(over: Partial<JobRow> = {}): JobRow {
     key: {
       key: 'sync-task',
       held: true,
+      isUnknown: false,
       holderId: null,
       ttlMs: 60_000,
       expiresAt: NOW + 41_000,

@@ -7,11 +7,11 @@ use crate::keys::reused_owner::ReuseCheck;
 use crate::layout::waiting::WaitingJobs;
 use crate::transport::budget::Headroom;
 use crate::transport::connection::{Connection, Retry};
-use crate::transport::error;
 use crate::transport::keyspace::Keyspace;
 use crate::transport::servers::Servers;
 use crate::transport::socket::Socket;
 use crate::transport::value::{list, number, text};
+use crate::transport::{error, garbage};
 use onceover_backend::saved::COPY_BYTES_MAX;
 use onceover_backend::{Error, ErrorKind, Key, Outcome, Verdict};
 use redis::{Pipeline, RedisResult, Value};
@@ -74,7 +74,7 @@ async fn release_batch(conn: &Connection, keys: &[Key], with_deferred: bool) -> 
     for &index in &unchanged {
         let key = &keys[index];
         let Expected { owner, version, redis_keys } = Expected::new(key);
-        commands.cmd("EVAL").arg(RELEASE).arg(3).arg(&redis_keys).arg(owner).arg(version);
+        commands.cmd("EVAL").arg(&*garbage::collecting(conn, RELEASE)).arg(3).arg(&redis_keys).arg(owner).arg(version);
         commands.arg(u8::from(with_deferred && key.has_deferred_add)).arg(deferred_condition(key).unwrap_or_default());
         commands.arg(copied_version(key));
     }

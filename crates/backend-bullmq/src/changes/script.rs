@@ -1,6 +1,7 @@
 //! Runs the Lua scripts that change a queue.
 
 use crate::transport::connection::Connection;
+use crate::transport::garbage;
 use onceover_backend::{AddRequest, Error, ErrorKind};
 use redis::{Pipeline, Value};
 
@@ -45,7 +46,7 @@ pub(crate) use source;
 /// Runs a script at most once. Fails with [`ErrorKind::Unconfirmed`] if it may have changed anything.
 pub async fn run(conn: &Connection, script: &str, keys: &[String], args: &[&str]) -> Result<Value, Error> {
     let mut command = Pipeline::new();
-    command.cmd("EVAL").arg(script).arg(keys.len()).arg(keys).arg(args);
+    command.cmd("EVAL").arg(&*garbage::collecting(conn, script)).arg(keys.len()).arg(keys).arg(args);
     check(conn, conn.write(&command).await?.pop().unwrap_or_default())
 }
 

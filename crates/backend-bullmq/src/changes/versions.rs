@@ -1,5 +1,6 @@
 //! Computes and reads the versions with which a script recognizes the work that was saved. See `scripts/versions.lua`.
 
+use crate::transport::garbage;
 use crate::transport::keyspace::Keyspace;
 use crate::transport::servers::Servers;
 use crate::transport::value::{list, text};
@@ -37,7 +38,8 @@ pub async fn work_versions(servers: &Servers, jobs: &[Job]) -> Result<Vec<String
         if job.links.has_deferred_add {
             hashes.extend(job.key.as_deref().map(|key| keyspace.deferred_key(key)));
         }
-        let response = conn.query_one(cmd("EVAL").arg(script).arg(hashes.len()).arg(hashes)).await?;
+        let script = garbage::collecting(&conn, script);
+        let response = conn.query_one(cmd("EVAL").arg(&*script).arg(hashes.len()).arg(hashes)).await?;
         versions.extend(list(&response).iter().filter_map(text));
     }
     Ok(versions)

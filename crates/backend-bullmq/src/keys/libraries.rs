@@ -106,14 +106,15 @@ pub async fn check_priority(conn: &Connection, keyspace: &Keyspace) -> Result<()
 
 /// Fails if a queue without a recorded version keeps priorities as BullMQ 3 does. Its workers never read the `prioritized` set.
 pub async fn check_unrecorded_v3(conn: &Connection, keyspace: &Keyspace, version: Version) -> Result<(), Error> {
-    if version.0.is_some() {
-        return Ok(());
-    }
-    let key_type = conn.query_one(cmd("TYPE").arg(keyspace.key("priority"))).await?;
-    if text(&key_type).as_deref() == Some("zset") {
+    if version.0.is_none() && has_v3_priorities(conn, keyspace).await? {
         return Err(Error::new(ErrorKind::Forbidden, NO_PRIORITIES));
     }
     Ok(())
+}
+
+async fn has_v3_priorities(conn: &Connection, keyspace: &Keyspace) -> Result<bool, Error> {
+    let key_type = conn.query_one(cmd("TYPE").arg(keyspace.key("priority"))).await?;
+    Ok(text(&key_type).as_deref() == Some("zset"))
 }
 
 /// Returns whether the queue's workers are known to read the `prioritized` set. Without a recorded version, as with Python, that is shown
@@ -126,6 +127,9 @@ pub async fn uses_prioritized_set(
 ) -> Result<bool, Error> {
     if let Some((major, ..)) = version.0 {
         return Ok(major >= 4);
+    }
+    if has_v3_priorities(conn, keyspace).await? {
+        return Ok(false);
     }
     if options["de"].is_object() {
         return Ok(true);

@@ -1,5 +1,5 @@
-//! Reads a value in slices if Redis has no memory to send it whole. A script frees what it has read before Redis next compares its usage
-//! with `maxmemory`, so only the slice counts.
+//! Reads a value in slices if Redis has no memory to send it whole. A script [frees what it has read](crate::transport::garbage)
+//! before Redis next compares its usage with `maxmemory`, so only the slice counts.
 
 use crate::transport::budget::Headroom;
 use crate::transport::connection::Connection;

@@ -32,6 +32,8 @@ pub struct Cache {
     pub role: Role,
     /// When the server last refused a command because it was out of memory.
     pub full_at: Option<Instant>,
+    /// See [`garbage`](crate::transport::garbage).
+    pub is_garbage_harmful: bool,
 }
 
 struct Entry {

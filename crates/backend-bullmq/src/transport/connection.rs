@@ -8,7 +8,7 @@ use crate::transport::pin::Pin;
 use crate::transport::socket::Socket;
 use crate::transport::topology::Topology;
 use crate::transport::value::{list, text, wire_size};
-use crate::transport::{error, redirect};
+use crate::transport::{error, garbage, redirect};
 use onceover_backend::budget::record_received;
 use onceover_backend::response_time::record_response;
 use onceover_backend::{BoxFuture, Error, ErrorKind};
@@ -97,7 +97,9 @@ impl Connection {
         if error::is_unavailable(&response) {
             self.deny("INFO");
         }
-        let headroom = Headroom::parse(&text(&response).unwrap_or_default());
+        let info = text(&response).unwrap_or_default();
+        let headroom = Headroom::parse(&info);
+        self.cache().is_garbage_harmful = garbage::is_harmful(&info);
         *self.headroom.lock() = Some((headroom, Instant::now()));
         Ok(headroom)
     }

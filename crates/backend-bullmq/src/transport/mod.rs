@@ -10,6 +10,7 @@ pub mod each;
 pub mod error;
 pub mod event_cache;
 pub mod events;
+pub mod garbage;
 pub mod identify;
 pub mod keyspace;
 pub mod mistyped;

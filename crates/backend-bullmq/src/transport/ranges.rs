@@ -3,8 +3,8 @@
 //! fits into the budget, and one entry per round trip.
 
 use crate::transport::connection::Connection;
-use crate::transport::error;
 use crate::transport::value::number;
+use crate::transport::{error, garbage};
 use onceover_backend::{Error, ErrorKind};
 use redis::{Pipeline, ToRedisArgs, Value, cmd};
 
@@ -27,13 +27,14 @@ pub async fn run_scripts<K: ToRedisArgs + Sync, A: ToRedisArgs + Sync>(
     script: &str,
     calls: &[(Vec<K>, Vec<A>)],
 ) -> Result<Vec<Option<Value>>, Error> {
+    let script = garbage::collecting(conn, script);
     for eval in EVAL_COMMANDS {
         if calls.is_empty() || conn.is_denied(eval) {
             continue;
         }
         let mut commands = Pipeline::new();
         for (keys, args) in calls {
-            commands.cmd(eval).arg(script).arg(keys.len()).arg(keys).arg(args);
+            commands.cmd(eval).arg(&*script).arg(keys.len()).arg(keys).arg(args);
         }
         let responses = conn.try_query(&commands).await?;
         if responses.iter().all(error::is_unavailable) {

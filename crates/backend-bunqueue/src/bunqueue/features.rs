@@ -10,8 +10,12 @@ type Version = (u64, u64, u64);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Feature {
-    /// `GetJobs` lists failed jobs.
-    FailedJobList,
+    /// An add can reuse a completed job's ID. Otherwise such an add stops the server from storing any job.
+    IdReuse,
+    /// `PUSH` accepts `backoff` as an object.
+    BackoffObject,
+    /// The lists and the counts agree. Otherwise the lists can lack failed or prioritized jobs, and the counts can lack waiting parents.
+    CompleteLists,
     /// The commands that look up and release a key.
     KeyCommands,
     /// `RemoveDlqJob`.
@@ -30,7 +34,13 @@ impl MissingFeatures {
         let mut missing = Vec::new();
         let Some(version) = parse(version) else { return Ok(MissingFeatures(missing)) };
         if version < (2, 8, 0) {
-            missing.push(Feature::FailedJobList);
+            missing.push(Feature::IdReuse);
+        }
+        if version <= (2, 8, 11) {
+            missing.push(Feature::BackoffObject);
+        }
+        if version < (2, 8, 35) {
+            missing.push(Feature::CompleteLists);
         }
         // The commands first appeared in this or a slightly earlier release.
         if version < (2, 8, 59) {

@@ -205,6 +205,7 @@ pub fn former_key(key: &str) -> JobKey {
     JobKey {
         key: key.to_owned(),
         held: false,
+        is_unknown: false,
         holder_id: None,
         ttl_ms: None,
         expires_at: None,

@@ -308,6 +308,7 @@ fn job_key(core: &CoreView<'_>, job: &Job) -> Option<JobKey> {
     Some(JobKey {
         key: key.to_owned(),
         held: held.is_some(),
+        is_unknown: false,
         holder_id: entry.filter(|entry| entry.owner != job.generation).map(|entry| entry.owner_id.to_string()),
         ttl_ms: ttl.map(|ttl| ttl.0),
         expires_at: held.and_then(|entry| entry.expires_at()).map(|end| end.0),
