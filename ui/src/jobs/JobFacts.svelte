@@ -89,7 +89,9 @@
       {:else}No, the key is free{/if}
     </dd>
     <dt>Strategy</dt>
-    <dd>{strategyName(key.strategy)}{key.ttlMs !== null ? `, TTL ${span(key.ttlMs)}` : key.strategy ? ', no TTL' : ''}</dd>
+    <dd>
+      {strategyName(key.strategy)}{key.ttlMs !== null ? `, TTL ${span(key.ttlMs)}` : key.strategy ? ', no TTL' : ''}
+    </dd>
     <dt>Duplicates</dt>
     <dd class="line" data-testid="jobs.duplicates">
       {#if !here()}{plural(key.absorbed, 'add')}
