@@ -31,6 +31,8 @@ def before_second_add(t, action):
 def test_round_trips_per_job(t, has_keys, limit):
     for n in range(JOBS):
         t.server.add("q", {"v": n}, key=f"k{n}" if has_keys else None, delay=HOUR, priority=1)
+    # A queue without a recorded version needs the most checks.
+    t.server.redis("HDEL", "bull:q:meta", "version")
     requests = []
     # The free memory is read at an interval.
     t.proxy.on_request = lambda chunk: chunk.startswith(b"*") and b"\r\nmemory\r\n" not in chunk and requests.append(chunk)

@@ -8,6 +8,7 @@ use crate::layout::{bull_detect, flavor};
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::{Flavor, Keyspace};
 use crate::transport::value::{list, number, text};
+use onceover_backend::batch_checks::once_per_batch;
 use onceover_backend::trace::Feature;
 use onceover_backend::{Assumption, Error, ErrorKind, JobState, Key};
 use redis::cmd;
@@ -128,14 +129,14 @@ pub async fn uses_prioritized_set(
     if let Some((major, ..)) = version.0 {
         return Ok(major >= 4);
     }
-    if has_v3_priorities(conn, keyspace).await? {
-        return Ok(false);
-    }
     if options["de"].is_object() {
         return Ok(true);
     }
-    let exists = conn.query_one(cmd("EXISTS").arg(keyspace.key("prioritized"))).await?;
-    Ok(number(&exists) == Some(1))
+    let has_set = async {
+        let exists = conn.query_one(cmd("EXISTS").arg(keyspace.key("prioritized"))).await?;
+        Ok(number(&exists) == Some(1) && !has_v3_priorities(conn, keyspace).await?)
+    };
+    once_per_batch(conn.check_name("prioritized set", keyspace), has_set).await
 }
 
 /// Decides for each key that has no TTL and no owner job whether the next add frees it. That depends on the library that sends the
