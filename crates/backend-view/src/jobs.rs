@@ -339,7 +339,7 @@ impl Cache {
         JobKey {
             key: key.to_owned(),
             held: is_owner,
-            is_unknown: held.is_none() && job.state.is_unfinished() && self.has_unreadable_keys(),
+            is_unknown: held.is_none() && job.state.is_unfinished() && self.may_lack_keys(),
             holder_id: owner.filter(|_| !is_owner).map(|owner| self.names.ids.job(&job.queue, &owner.id)),
             ttl_ms: owner.filter(|_| is_owner).and_then(ttl_ms),
             expires_at: held.filter(|_| is_owner).and_then(Key::expires_at),

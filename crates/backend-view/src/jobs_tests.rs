@@ -142,3 +142,13 @@ async fn ineligible_jobs_are_skipped() {
     assert_eq!(result.left_alone[0].reason, "The job is waiting. Only finished jobs can be retried.");
     assert_eq!(fake.0.lock().jobs.len(), 1);
 }
+
+#[test]
+fn a_key_is_not_called_free_before_the_first_scan_has_ended() {
+    let waiting = Job { key: Some("user:42".to_owned()), ..job("1", JobState::Waiting, "{}").job };
+    let is_unknown = |cache: &Cache| cache.job_row(&waiting, &Value::Null).key.unwrap().is_unknown;
+    let mut cache = Cache::default();
+    assert!(is_unknown(&cache));
+    cache.record_omissions(crate::omissions::Source::Keys, Vec::new());
+    assert!(!is_unknown(&cache));
+}

@@ -56,9 +56,11 @@ impl Cache {
         self.omissions.get(&Source::Keys).is_some_and(Vec::is_empty) && self.limits.excess == Tally::default()
     }
 
-    pub fn has_unreadable_keys(&self) -> bool {
-        let mut omissions = self.omissions.get(&Source::Keys).into_iter().flatten();
-        omissions.any(|omission| matches!(omission, Omission::Unreadable { .. }))
+    /// Returns whether a key can be held although it is not cached. Unlike [`Cache::has_all_keys`], this ignores omitted job IDs.
+    pub fn may_lack_keys(&self) -> bool {
+        let Some(omissions) = self.omissions.get(&Source::Keys) else { return true };
+        self.limits.excess != Tally::default()
+            || omissions.iter().any(|omission| matches!(omission, Omission::Unreadable { .. }))
     }
 
     /// Returns whether every queue and stuck key that the user may read has been read.

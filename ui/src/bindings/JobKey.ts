@@ -7,7 +7,7 @@ export type JobKey = { key: string,
  */
 held: boolean, 
 /**
- * Whether the keys could not be read, so that the job may own the key although `held` is false.
+ * Whether some keys have not been read, so that the job may own the key although `held` is false.
  */
 isUnknown: boolean, 
 /**

@@ -211,7 +211,7 @@ pub struct JobKey {
     pub key: String,
     /// Whether this job owns the key.
     pub held: bool,
-    /// Whether the keys could not be read, so that the job may own the key although `held` is false.
+    /// Whether some keys have not been read, so that the job may own the key although `held` is false.
     pub is_unknown: bool,
     /// The key's owner, if that is another job.
     pub holder_id: Option<String>,
