@@ -95,6 +95,24 @@ def test_resharding(cluster):
         contains(mcp.call("list_keys")[1], "order-43")
 
 
+def test_changes_wait_for_a_moving_slot(cluster):
+    """a change does not run on a slot's new node while some of the queue's keys are still on the old one"""
+    _, _, source, target, _ = cluster.nodes
+    queue, slot, target_id = "{a}moving", cluster.slot("{a}"), target("CLUSTER", "MYID")
+    same(onceoverd("add", cluster.nodes[0].url, "--queue", queue, "--data", "{}", "--yes")[0], 0)
+
+    def start_moving(chunk):
+        if b"-- Removes jobs" in chunk:
+            target("CLUSTER", "SETSLOT", slot, "IMPORTING", source("CLUSTER", "MYID"))
+            source("CLUSTER", "SETSLOT", slot, "MIGRATING", target_id)
+
+    with Proxy(source.port, start_moving, announced=[node.port for node in cluster.nodes]) as proxy:
+        code, _, said = onceoverd("remove", f"127.0.0.1:{proxy.port}", "--queue", queue, "1", "--yes")
+    same(code, 1)
+    contains(said, "Try again once the queue's slot has moved.")
+    same(source("LLEN", f"bull:{queue}:wait"), 1)
+
+
 def test_dead_seed(cluster):
     """an open connection survives the loss of the node that the address names"""
     seed, *others, replica = cluster.nodes

@@ -26,6 +26,8 @@ const SHORT_FIELDS: [&str; 6] = ["deid", "attemptsMade", "priority", "parentKey"
 const LONG_FIELDS: [&str; 4] = ["name", "opts", "data", "failedReason"];
 /// Fewer jobs are read without a script, which a read-only user may not run.
 const SCRIPT_JOBS_MIN: usize = 40;
+/// The smallest slice in which the largest copy can be read.
+const SMALL_SLICE_BYTES: usize = 64 * 1024;
 
 /// Whether a job has children, and its score if it is delayed or prioritized.
 type Links = (bool, Option<String>);
@@ -37,7 +39,7 @@ pub async fn payload_sizes(servers: &Servers, jobs: &[Job]) -> Result<Vec<Result
         let conn = servers.for_queue(&keyspace).await?;
         let headroom = conn.headroom().await?;
         sizes.extend(measure(&conn, &keyspace, jobs).await?.into_iter().map(|bytes| match bytes {
-            Some(bytes) if bytes <= slices::value_max(headroom) => Ok(bytes),
+            Some(bytes) if bytes <= slices::value_max(headroom.budget()) => Ok(bytes),
             Some(bytes) => headroom.check_read("a payload", bytes).map(|()| bytes),
             None => headroom.check_unsized_read("jobs", "+hstrlen").map(|()| 0),
         }));
@@ -179,10 +181,15 @@ async fn load_large(conn: &Connection, hash: &str, record: &mut Record) -> Resul
 
 async fn load_field(conn: &Connection, hash: &str, field: &'static str, record: &mut Record) -> Result<(), Error> {
     let error = match record.load(conn, hash, field, "a payload").await {
-        Err(error) if error.kind == ErrorKind::TooLarge => error,
+        // Redis closes the connection if a response exceeds `client-output-buffer-limit`.
+        Err(error) if matches!(error.kind, ErrorKind::TooLarge | ErrorKind::Unreachable) => error,
         loaded => return loaded,
     };
-    let value = slices::read(conn, hash, field, conn.headroom().await?).await?.ok_or(error)?;
+    let mut slice_bytes = conn.headroom().await?.budget();
+    if error.kind == ErrorKind::Unreachable {
+        slice_bytes = slice_bytes.min(SMALL_SLICE_BYTES);
+    }
+    let value = slices::read(conn, hash, field, slice_bytes).await?.ok_or(error)?;
     record.set(field, String::from_utf8(value).ok().map(Content::Loaded));
     Ok(())
 }

@@ -1,12 +1,12 @@
 //! Runs the Lua scripts that change a queue.
 
 use crate::transport::connection::Connection;
-use crate::transport::garbage;
+use crate::transport::{garbage, rejection};
 use onceover_backend::{AddRequest, Error, ErrorKind};
 use redis::{Pipeline, Value};
 
 /// Errors that Redis returns before a script has written anything. It wraps some in an `ERR` if a script caused them.
-const REFUSALS: [&str; 18] = [
+const REFUSALS: [&str; 20] = [
     "RECOVERED",
     "NOPERM",
     "NOAUTH",
@@ -25,6 +25,8 @@ const REFUSALS: [&str; 18] = [
     "unknown command",
     "The user executing",
     "ACL failure",
+    "Storage error:",
+    "Protocol error:",
 ];
 
 /// Joins files in `scripts/` into a script, preceded by the shared functions.
@@ -73,6 +75,14 @@ pub fn check(conn: &Connection, response: Value) -> Result<Value, Error> {
     let refusal = REFUSALS.into_iter().find(|refusal| text.contains(&format!(" {refusal} ")));
     conn.check(response).map_err(|error| match refusal {
         Some("OOM") => out_of_memory(conn),
+        Some("MISCONF") => Error::new(ErrorKind::Forbidden, rejection::cannot_save(conn, "all changes")),
+        Some("NOREPLICAS") => Error::new(ErrorKind::Forbidden, rejection::too_few_replicas(conn, "all changes")),
+        Some("Storage error:") => Error { kind: ErrorKind::Forbidden, ..error },
+        Some("Protocol error:") if text.contains("invalid bulk length") => {
+            let message =
+                format!("{} rejected a value above its `proto-max-bulk-len`. Raise that limit.", conn.address);
+            Error::new(ErrorKind::InvalidInput, message)
+        }
         Some(_) => error,
         None => Error::new(ErrorKind::Unconfirmed, error.message),
     })

@@ -36,6 +36,7 @@ pub struct Connection {
     /// Checks each new socket. A connection to a Sentinel has none.
     pin: Option<Arc<Pin>>,
     lost: Arc<AtomicBool>,
+    has_responded: Arc<AtomicBool>,
     headroom: Arc<Mutex<Option<(Headroom, Instant)>>>,
     denied: Arc<Mutex<HashMap<&'static str, Instant>>>,
     cache: Arc<Mutex<Cache>>,
@@ -59,6 +60,7 @@ impl Connection {
             topology: Weak::new(),
             pin: None,
             lost: Arc::default(),
+            has_responded: Arc::default(),
             headroom: Arc::default(),
             denied: Arc::default(),
             cache: Arc::default(),
@@ -285,7 +287,11 @@ impl Connection {
         let (socket, address, pin) = (Arc::clone(&self.socket), self.address.clone(), self.pin.clone());
         let task =
             tokio::task::spawn_blocking(move || exchange(&mut socket.lock(), &address, pin.as_deref(), retry, &work));
-        let result = task.await.unwrap_or_else(|cause| Err(Error::new(ErrorKind::Other, cause.to_string())));
+        let mut result = task.await.unwrap_or_else(|cause| Err(Error::new(ErrorKind::Other, cause.to_string())));
+        let has_responded = self.has_responded.fetch_or(result.is_ok(), Ordering::Relaxed);
+        if has_responded && let Err(error) = &mut result {
+            error.message = error.message.replace(error::TLS_HINT, "");
+        }
         let is_lost =
             matches!(&result, Err(error) if matches!(error.kind, ErrorKind::Unreachable | ErrorKind::Unconfirmed));
         self.lost.store(is_lost, Ordering::Relaxed);

@@ -169,7 +169,11 @@ fn server_error(code: &str, detail: &str, address: &Address) -> Error {
             ErrorKind::Forbidden,
             format!("{address} is a read-only replica. To make changes, connect to its primary."),
         ),
-        "MOVED" | "ASK" | "TRYAGAIN" | "CLUSTERDOWN" => {
+        "ASK" | "TRYAGAIN" => (
+            ErrorKind::Unreachable,
+            format!("The Redis cluster at {address} is resharding or unavailable. Try again once the queue's slot has moved."),
+        ),
+        "MOVED" | "CLUSTERDOWN" => {
             (ErrorKind::Unreachable, format!("The Redis cluster at {address} is resharding or unavailable: {detail}"))
         }
         "LOADING" | "MASTERDOWN" | "BUSY" => {
@@ -189,7 +193,7 @@ fn server_error(code: &str, detail: &str, address: &Address) -> Error {
         "ERR" if detail.starts_with("max number of clients") => {
             (ErrorKind::Unreachable, format!("{address} has reached its maximum number of clients."))
         }
-        _ => (ErrorKind::Other, format!("{address} returned an error: {code} {detail}")),
+        _ => (ErrorKind::Other, format!("{address} returned an error: {code} {}.", detail.trim_end_matches('.'))),
     };
     Error::new(kind, text)
 }

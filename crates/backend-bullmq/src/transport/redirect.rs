@@ -50,7 +50,10 @@ pub async fn follow(
         }
         let mut by_node: BTreeMap<String, Vec<&Unit>> = BTreeMap::new();
         for unit in &mut units {
-            if let Some(Redirect { to, is_ask }) = responses[unit.commands.clone()].iter().find_map(cluster::redirect) {
+            // A script on the slot's new node takes the keys that have not moved yet for missing, so a change waits for the whole slot.
+            if let Some(Redirect { to, is_ask }) = responses[unit.commands.clone()].iter().find_map(cluster::redirect)
+                && (!is_ask || retry == Retry::Yes)
+            {
                 (unit.node, unit.is_ask) = (topology.redirected(&unit.node, &to, is_ask), is_ask);
             }
             by_node.entry(unit.node.address.to_string()).or_default().push(unit);

@@ -28,12 +28,19 @@ pub async fn of_writes(conn: &Connection, rejected: &str) -> Result<Option<Strin
     }
     let info = text(&conn.try_query_one(cmd("INFO").arg("replication")).await?).unwrap_or_default();
     if info.lines().any(|line| line.trim() == "min_slaves_good_slaves:0") {
-        let fix = "Reconnect a replica, or lower `min-replicas-to-write`.";
-        return Ok(Some(format!("Redis at {} has too few replicas, and rejects {rejected}. {fix}", conn.address)));
+        return Ok(Some(too_few_replicas(conn, rejected)));
     }
     if matches!(conn.try_query_one(&cmd("PING")).await?, Value::ServerError(error) if error.code() == "MISCONF") {
-        let fix = "Check its disk space and its log.";
-        return Ok(Some(format!("Redis at {} cannot save its data, and rejects {rejected}. {fix}", conn.address)));
+        return Ok(Some(cannot_save(conn, rejected)));
     }
     Ok(None)
+}
+
+pub fn too_few_replicas(conn: &Connection, rejected: &str) -> String {
+    let fix = "Reconnect a replica, or lower `min-replicas-to-write`.";
+    format!("Redis at {} has too few replicas, and rejects {rejected}. {fix}", conn.address)
+}
+
+pub fn cannot_save(conn: &Connection, rejected: &str) -> String {
+    format!("Redis at {} cannot save its data, and rejects {rejected}. Check its disk space and its log.", conn.address)
 }
