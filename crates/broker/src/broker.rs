@@ -9,7 +9,6 @@ use crate::common::config::{BrokerConfig, DataLocation};
 use crate::common::error::StartError;
 use crate::common::limits::STOP_TIMEOUT;
 use crate::common::open_files;
-use crate::common::replay_claims::ReplayClaims;
 use crate::common::time_zone::zones;
 use crate::core::message::Message;
 use crate::core::{AnyCore, Core};
@@ -172,7 +171,7 @@ impl UnstartedBroker {
         let rules = ListenerConfig {
             access: Arc::new(Access::new(&config.auth_tokens)),
             rule_cache: core.publisher.rule_cache.clone(),
-            replay_claims: ReplayClaims::default(),
+            replay_claims: core.replay_claims.clone(),
             tls,
             conns_max: open_files::connections_max(config.connections_max),
             connection: config.connection,

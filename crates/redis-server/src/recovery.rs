@@ -105,6 +105,11 @@ impl State {
             .collect();
         let mut logged = Vec::new();
         for event in failed.into_iter().chain(self.events.drain(..)) {
+            if let ScriptEvent::Add(add, _) = &event
+                && let Some(original) = add.replay_of
+            {
+                self.replay_claims.release(original);
+            }
             match (event, error) {
                 (ScriptEvent::Add(add, source), Some(error))
                     if add.peer.is_none_or(|peer| !workers.contains(&peer)) =>

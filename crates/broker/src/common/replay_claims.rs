@@ -38,6 +38,14 @@ impl ReplayClaims {
         claims.adds.contains(&seq)
     }
 
+    /// Lets the next recovery send an add whose replay was rejected or rolled back.
+    pub fn release(&self, seq: u64) {
+        let mut claims = self.0.lock();
+        if claims.adds.remove(&seq) {
+            claims.times.retain(|(_, claimed)| *claimed != seq);
+        }
+    }
+
     /// Returns false if the add `seq` was already claimed.
     pub fn claim(&self, seq: u64) -> bool {
         let mut claims = self.0.lock();

@@ -7,7 +7,7 @@ use crate::core::new_entry::{NewEntry, as_seen_by_sender, owner_data};
 use crate::core::turn::Turn;
 use onceover_engine::api::effects::{AttemptEvent, Transition};
 use onceover_engine::model::ids::{ConnId, Origin};
-use onceover_engine::model::key::DecisionCode;
+use onceover_engine::model::key::{DecisionCode, Outcome};
 use onceover_engine::time::Timestamp;
 use onceover_store::{Storage, StoreError};
 use std::time::Instant;
@@ -85,6 +85,12 @@ impl<S: Storage> Core<S> {
             };
             if let LoggedAdd::Invalid(rejected) = add {
                 add = rejected.into_logged();
+            }
+            if let LoggedAdd::Decided(record) = &add
+                && let Some(original) = record.replay_of
+                && record.decision.code.outcome() == Outcome::Rejected
+            {
+                self.replay_claims.release(original);
             }
             self.count_add(&add);
             let source = match origin {

@@ -33,6 +33,7 @@ use self::busy::Busy;
 use crate::common::clock::ClockOffset;
 use crate::common::error::CoreError;
 use crate::common::explainer::Explainer;
+use crate::common::replay_claims::ReplayClaims;
 use crate::core::batch::Batches;
 use crate::core::message::{CallResponse, Message, View};
 
@@ -71,6 +72,7 @@ pub struct Core<S: Storage> {
     opened_at: Timestamp,
     pub(crate) clock_offset: ClockOffset,
     pub(crate) records_latency: bool,
+    pub(crate) replay_claims: ReplayClaims,
     add_log: AddLog,
     add_log_saver: AddLogSaver,
     /// Queries that wait until the add log is loaded.
@@ -105,6 +107,7 @@ impl<S: Storage> Core<S> {
             opened_at: now,
             clock_offset: ClockOffset::default(),
             records_latency: true,
+            replay_claims: ReplayClaims::default(),
             add_log,
             add_log_saver,
             waiting_views: Vec::new(),
