@@ -1,7 +1,7 @@
 //! Releases keys, and changes jobs and queues. Each change is checked against a recent read, because only a removal on an Onceover
 //! broker can be conditional.
 
-use crate::bunqueue::{failed_ids, held_id, keys, last_read};
+use crate::bunqueue::{failed_ids, held_id, keys, last_read, postgres};
 use crate::checked::{self, Checkpoint};
 use crate::connection::Command;
 use crate::group::GROUP_SIZE;
@@ -13,6 +13,9 @@ use onceover_backend::{
 use serde_json::{Value, json};
 use std::time::Duration;
 
+/// On SQLite, `Cancel` changes the server's memory first, and does not undo that if its database fails.
+const HALF_REMOVED: &str = " If the job is still listed, bunqueue may have removed it only from its memory. It then neither runs nor can \
+    be removed until bunqueue restarts.";
 pub const COMPLETED_NOT_REMOVABLE: &str =
     "Completed jobs cannot be removed individually over this connection. Use `onceoverd clean` to remove old ones.";
 
@@ -193,7 +196,13 @@ impl Client {
             command[field] = record["id"].clone();
         }
         let response = if change == JobChange::Remove && self.kind == ServerKind::Bunqueue {
-            check_stored(last_read::remove(self, checkpoint, &checked, &record, &command).await?)?
+            let response = last_read::remove(self, checkpoint, &checked, &record, &command).await?;
+            match check_stored(response) {
+                Err(error) if job.state.is_unfinished() && postgres::is_in_use(self).await != Ok(true) => {
+                    return Err(Error::new(error.kind, error.message + HALF_REMOVED));
+                }
+                response => response?,
+            }
         } else {
             self.connection.execute_checked(checkpoint, Command::Tree(&command)).await?
         };

@@ -23,7 +23,7 @@ use onceover_wire::frame::{FRAME_PAYLOAD_BYTES_MAX, FrameDecoder, NextFrame, wri
 use onceover_wire::json::{parse_response, to_json, to_json_value, write_json};
 use serde_json::{Value, json};
 use std::io;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
@@ -42,6 +42,7 @@ pub struct Connection {
     /// Counts the waits for the rate limit.
     pub(crate) waits: AtomicU64,
     pub(crate) pin: Pin,
+    has_responded: AtomicBool,
 }
 
 pub(crate) enum Transport {
@@ -80,7 +81,13 @@ impl Received {
 
 impl Connection {
     pub(crate) fn new(address: Address) -> Connection {
-        Connection { address, transport: Mutex::new(None), waits: AtomicU64::new(0), pin: Pin::default() }
+        Connection {
+            address,
+            transport: Mutex::new(None),
+            waits: AtomicU64::new(0),
+            pin: Pin::default(),
+            has_responded: AtomicBool::new(false),
+        }
     }
 
     /// Returns another connection to the same address.
@@ -304,7 +311,12 @@ impl Connection {
         if error.kind() == io::ErrorKind::FileTooLarge {
             return Error::new(ErrorKind::TooLarge, format!("Cannot read from {}: {error}.", self.endpoint()));
         }
-        let hint = if matches!(self.address, Address::Clients { security: Security::Plain | Security::Detect, .. }) {
+        if self.has_responded.load(Ordering::Relaxed) && error.kind() == io::ErrorKind::UnexpectedEof {
+            return Error::new(ErrorKind::Unreachable, format!("The connection to {} was closed.", self.endpoint()));
+        }
+        let hint = if !self.has_responded.load(Ordering::Relaxed)
+            && matches!(self.address, Address::Clients { security: Security::Plain | Security::Detect, .. })
+        {
             " If the server requires TLS, use bunqueues://."
         } else {
             ""
@@ -325,6 +337,7 @@ impl Connection {
             loop {
                 let response;
                 (transport, response) = self.exchange_once(transport, request, max_bytes).await?;
+                self.has_responded.store(true, Ordering::Relaxed);
                 if !is_rate_limited(&response.tree) || !backoff.wait().await {
                     return Ok((transport, response));
                 }

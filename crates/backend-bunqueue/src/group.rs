@@ -11,7 +11,7 @@ use crate::response::check_stored;
 use crate::{Client, ServerKind, parse};
 use bytes::BytesMut;
 use onceover_backend::budget::{LARGE_BYTES, ROUND_TRIP_BYTES};
-use onceover_backend::{Error, Job, JobChange, JobState, Outcome, QueueName, interrupt};
+use onceover_backend::{Error, ErrorKind, Job, JobChange, JobState, Outcome, QueueName, interrupt};
 use serde_json::Value;
 
 /// The jobs whose records fit in one round trip, if all are small.
@@ -104,9 +104,13 @@ impl Client {
             let Some(Pipelined { response, .. }) = response else { continue };
             match check_stored(response) {
                 Ok(response) => *outcome = Some(outcome_of(response)),
-                Err(error) => {
+                Err(error) if error.kind == ErrorKind::Unconfirmed => {
                     *outcome = Some(Outcome::Unknown(error.message.clone()));
                     result = Err(error);
+                }
+                Err(error) => {
+                    *outcome = Some(Outcome::Failed(error.clone()));
+                    result = result.and(Err(error));
                 }
             }
         }

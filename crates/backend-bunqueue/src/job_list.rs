@@ -285,8 +285,12 @@ pub(crate) fn request(queue: &str, state: JobState, offset: u64, limit: u64) -> 
     page_request(&ListId::new(queue.to_owned(), state), offset, limit)
 }
 
+/// While a queue is paused, its ready jobs are listed as `paused`.
+pub(crate) fn state_names(state: JobState) -> Vec<&'static str> {
+    if state == JobState::Waiting { vec!["waiting", "paused"] } else { vec![state.as_str()] }
+}
+
 fn page_request(ListId { queue, state, is_oldest_first }: &ListId, offset: u64, limit: u64) -> Value {
-    // While a queue is paused, its ready jobs are listed as `paused`.
-    let states = if *state == JobState::Waiting { json!(["waiting", "paused"]) } else { json!([state.as_str()]) };
+    let states = state_names(*state);
     json!({ "cmd": "GetJobs", "queue": queue, "state": states, "offset": offset, "limit": limit, "asc": is_oldest_first })
 }

@@ -23,6 +23,7 @@ mod identity;
 mod intent;
 mod job;
 mod job_list;
+mod job_search;
 mod link;
 mod links;
 mod listed_options;

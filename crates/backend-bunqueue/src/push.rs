@@ -176,12 +176,8 @@ impl Client {
 /// See [`Client::push`].
 pub(crate) fn push_result(response: Response) -> Result<Option<Value>, Error> {
     match response {
-        Err(rejection) if rejection.is_extended() => Err(Error::new(
-            ErrorKind::Other,
-            "The add was rejected, because the job that holds the key is no longer waiting. The key's TTL was reset.",
-        )),
         Err(rejection) if rejection.is_unexpected_deletion() => Ok(None),
-        response => response.map(Some).map_err(Rejection::into_write_error),
+        response => response.map(Some).map_err(Rejection::into_add_error),
     }
 }
 

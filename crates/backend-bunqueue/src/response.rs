@@ -4,6 +4,13 @@ use crate::rate_limit;
 use onceover_backend::{Error, ErrorKind, explain_rejection};
 use serde_json::Value;
 
+/// The rejections that depend on the server's other jobs, each with its advice.
+const ADD_REJECTIONS: [(&str, &str); 3] = [
+    (" still has unresolved dependency consumers", "Try again once the jobs that depend on that ID have started."),
+    (" because live jobs depend on it", "Try again once that job has finished."),
+    (" has reached its maximum size of ", "Try again once one of the group's jobs has started."),
+];
+
 /// A successful response, or the server's rejection of that one command.
 pub type Response = Result<Value, Rejection>;
 
@@ -40,6 +47,21 @@ impl Rejection {
         self.reason == "Internal server error"
     }
 
+    /// Converts the rejection of an add. If the cause is the add itself, the error is [`ErrorKind::InvalidInput`], so that a bulk change
+    /// continues with the next one.
+    pub(crate) fn into_add_error(self) -> Error {
+        let reason = &self.reason;
+        let message = if self.is_extended() {
+            "The add was rejected, because the job that holds the key is no longer waiting. The key's TTL was reset."
+                .to_owned()
+        } else if let Some((_, advice)) = ADD_REJECTIONS.iter().find(|(text, _)| reason.contains(text)) {
+            format!("The broker rejected the add: {reason}. {advice}")
+        } else {
+            return self.into_write_error();
+        };
+        Error::new(ErrorKind::InvalidInput, message)
+    }
+
     /// Converts the rejection of a change.
     pub(crate) fn into_write_error(self) -> Error {
         if !self.is_storage_error() {
@@ -68,10 +90,13 @@ impl From<Rejection> for Error {
     }
 }
 
-/// Fails if a database error leaves the outcome of a change unknown.
+/// Fails if the server's database has failed. Onceover has then rolled the change back, but on bunqueue its outcome is unknown.
 pub(crate) fn check_stored(response: Response) -> Result<Response, Error> {
     match response {
         Err(rejection) if rejection.is_storage_error() => Err(rejection.into_write_error()),
+        Err(rejection) if rejection.reason.starts_with("Storage error: ") => {
+            Err(Error { kind: ErrorKind::Forbidden, ..rejection.into() })
+        }
         response => Ok(response),
     }
 }

@@ -4,13 +4,13 @@ use crate::bunqueue::keys::owner_id;
 use crate::bunqueue::numbers;
 use crate::bunqueue::postgres;
 use crate::change::key_taken;
+use crate::job_search::JobSearch;
 use crate::packed::pack;
 use crate::page_size::size_of_value;
-use crate::{Client, ServerKind, job_list, parse};
+use crate::{Client, ServerKind, job_list};
 use bytes::BytesMut;
 use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
-use onceover_backend::budget::PageSize;
-use onceover_backend::{Error, JobState, ListCursor, TwinSearch};
+use onceover_backend::{Error, JobState, TwinSearch};
 use serde_json::json;
 use std::collections::BTreeSet;
 
@@ -50,38 +50,26 @@ impl Client {
         state: JobState,
         search: &mut TwinSearch,
     ) -> Result<Vec<Vec<String>>, Error> {
-        let (mut cursor, mut without_key) = (ListCursor::default(), Vec::new());
-        let mut size = PageSize::new(match self.kind() {
+        let page_rows_max = match self.kind() {
             ServerKind::Onceover => ONCEOVER_PAGE_ROWS_MAX,
             ServerKind::Bunqueue => job_list::PAGE_ROWS_MAX,
-        });
-        while !cursor.is_at_end() && search.may_list() {
-            // Pages overlap, so each needs at least two rows.
-            let rows = |limit: u64| limit.max(2);
-            let request = |limit| {
-                let mut request =
-                    job_list::request(queue, state, cursor.offset(rows(limit) as usize) as u64, rows(limit));
-                // Workers take the oldest jobs, which does not shift the newer ones in this order.
-                request["asc"] = false.into();
-                request
-            };
-            let page = self.connection.query_page(&mut size, request).await?;
-            let jobs = parse::rows(&page.response["jobs"], |job| {
-                Some((numbers::to_text(&job["id"])?, numbers::to_text(&job["uniqueKey"])))
-            })?;
+        };
+        let mut list = JobSearch::new(self, queue, &[state], page_rows_max);
+        let mut without_key = Vec::new();
+        while !list.cursor.is_at_end() && search.may_list() {
+            let page = list.next().await?;
             let mut ids = Vec::new();
-            for (id, key) in &jobs {
-                match key {
-                    Some(key) => search.record(key, id),
-                    None => ids.push(id.clone()),
+            for job in &page.jobs {
+                let Some(id) = numbers::to_text(&job["id"]) else { continue };
+                match numbers::to_text(&job["uniqueKey"]) {
+                    Some(key) => search.record(&key, &id),
+                    None => ids.push(id),
                 }
             }
             without_key.push(ids);
-            let limit = rows(page.limit) as usize;
-            search.spend(cursor.unseen(&jobs, limit, &jobs).len(), size_of_value(&page.response));
-            cursor.advance(&jobs, limit);
+            search.spend(page.new_jobs, page.bytes);
         }
-        search.record_gaps(&cursor);
+        search.record_gaps(&list.cursor);
         Ok(without_key)
     }
 

@@ -4,10 +4,9 @@
 use super::features::Feature;
 use super::take_key::PLACEHOLDER;
 use super::{numbers, postgres};
-use crate::page_size::size_of_value;
+use crate::job_search::JobSearch;
 use crate::{Client, job_list, parse};
-use onceover_backend::budget::PageSize;
-use onceover_backend::{Error, ErrorKind, Job, JobState, ListCursor, hash_of};
+use onceover_backend::{Error, ErrorKind, Job, JobState, hash_of};
 use serde_json::json;
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
@@ -104,17 +103,14 @@ impl FailedIds {
     }
 
     async fn read_queue(&mut self, client: &Client, queue: &str) -> Result<(), Error> {
-        let mut size = PageSize::new(job_list::PAGE_ROWS_MAX);
-        let mut cursor = ListCursor::default();
-        while !cursor.is_at_end() && self.bytes < SEARCH_BYTES_MAX && self.requests < SEARCH_REQUESTS_MAX {
-            let request =
-                |limit| job_list::request(queue, JobState::Failed, cursor.offset(limit as usize) as u64, limit);
+        let mut list = JobSearch::new(client, queue, &[JobState::Failed], job_list::PAGE_ROWS_MAX);
+        while !list.cursor.is_at_end() && self.bytes < SEARCH_BYTES_MAX && self.requests < SEARCH_REQUESTS_MAX {
             self.requests += 1;
-            let page = match client.connection().query_page(&mut size, request).await {
+            let page = match list.next().await {
                 Err(error) if error.kind == ErrorKind::TooLarge => break,
                 page => page?,
             };
-            for job in page.response["jobs"].as_array().into_iter().flatten() {
+            for job in &page.jobs {
                 let Some(id) = numbers::to_text(&job["id"]).filter(|id| numbers::from_text(id).is_some()) else {
                     continue;
                 };
@@ -124,10 +120,9 @@ impl FailedIds {
                     has_numeric_id: job["id"].is_number(),
                 });
             }
-            cursor.advance(&job_list::identities(&page.response)?, page.limit as usize);
-            self.bytes += size_of_value(&page.response);
+            self.bytes += page.bytes;
         }
-        self.is_complete &= cursor.is_at_end();
+        self.is_complete &= list.cursor.is_at_end() && !list.cursor.may_have_gaps();
         Ok(())
     }
 

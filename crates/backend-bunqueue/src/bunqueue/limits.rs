@@ -1,4 +1,4 @@
-//! The limits that a bunqueue server applies to the fields of an add that a user can edit.
+//! The limits that a bunqueue server applies to the fields of an add.
 
 use crate::Push;
 use onceover_backend::Error;
@@ -29,6 +29,8 @@ pub fn check(Push { fields, data }: &Push) -> Result<(), Error> {
     let ranges = [
         ("priority", &fields["priority"], priorities),
         ("delay", &fields["delay"], 0..=365 * DAY_MS),
+        ("ttl", &fields["ttl"], 0..=365 * DAY_MS),
+        ("timeout", &fields["timeout"], 0..=DAY_MS),
         ("maxAttempts", &fields["maxAttempts"], 1..=1_000),
         ("backoff", &fields["backoff"], 0..=DAY_MS),
         ("backoff.delay", &fields["backoff"]["delay"], 0..=DAY_MS),

@@ -2,14 +2,15 @@
 //! and the real owner is the only unfinished job that has it.
 
 use super::numbers;
+use crate::job_search::JobSearch;
 use crate::packed::pack;
-use crate::page_size::size_of_value;
-use crate::{Client, Row, ServerKind, job_list, parse, rate_limit};
-use onceover_backend::budget::{Backoff, PageSize, ROUND_TRIP_BYTES};
-use onceover_backend::{Error, ErrorKind, ListCursor};
+use crate::{Client, Row, ServerKind, rate_limit};
+use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
+use onceover_backend::budget::{Backoff, ROUND_TRIP_BYTES};
+use onceover_backend::{Error, ErrorKind, JobState};
 use serde_json::json;
 
-const UNFINISHED: [&str; 6] = ["waiting", "paused", "prioritized", "delayed", "waiting-children", "active"];
+const UNFINISHED: [JobState; 5] = [Waiting, Prioritized, Delayed, WaitingChildren, Active];
 const PAGE_ROWS_MAX: u64 = 256;
 const SEARCH_BYTES_MAX: usize = 4 * ROUND_TRIP_BYTES;
 
@@ -50,27 +51,22 @@ pub async fn read_if_owner(client: &Client, id: &str, key: &str) -> Result<Optio
 
 /// Searches the unfinished jobs, newest first. Fails with [`ErrorKind::TooLarge`] if the byte budget ends the search.
 pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Option<Row>, Error> {
-    let mut size = PageSize::new(PAGE_ROWS_MAX);
-    let mut cursor = ListCursor::default();
+    let mut list = JobSearch::new(client, queue, &UNFINISHED, PAGE_ROWS_MAX);
     let mut bytes = 0;
-    while bytes < SEARCH_BYTES_MAX && !cursor.may_have_gaps() {
-        let request = |limit: u64| {
-            let offset = cursor.offset(limit as usize);
-            json!({ "cmd": "GetJobs", "queue": queue, "state": UNFINISHED, "offset": offset, "limit": limit, "asc": false })
-        };
-        let page = client.connection().query_page(&mut size, request).await?;
-        let jobs =
-            parse::rows(&page.response["jobs"], |job| Some((numbers::to_text(&job["id"])?, job["uniqueKey"] == key)))?;
-        for (id, has_key) in &jobs {
-            if *has_key && let Some(owner) = read_if_owner(client, id, key).await? {
+    while bytes < SEARCH_BYTES_MAX && !list.cursor.may_have_gaps() {
+        let page = list.next().await?;
+        for job in &page.jobs {
+            if job["uniqueKey"] == key
+                && let Some(id) = numbers::to_text(&job["id"])
+                && let Some(owner) = read_if_owner(client, &id, key).await?
+            {
                 return Ok(Some(owner));
             }
         }
-        cursor.advance(&job_list::identities(&page.response)?, page.limit as usize);
-        if cursor.is_at_end() {
+        if list.cursor.is_at_end() {
             return Ok(None);
         }
-        bytes += size_of_value(&page.response);
+        bytes += page.bytes;
     }
     let message = format!(
         "Cannot tell whether key `{key}` is held. On PostgreSQL, bunqueue reports only a finished job for it, and the queue is too large \

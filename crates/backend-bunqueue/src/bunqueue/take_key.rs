@@ -123,7 +123,7 @@ impl Transfer<'_> {
                     return Ok(Batch::Rejected);
                 }
                 self.remove_placeholder(&placeholder).await;
-                return Err(rejection.clone().into_write_error());
+                return Err(rejection.clone().into_add_error());
             }
         };
         let id = numbers::to_text(&ids[2]).unwrap_or_default();
@@ -186,7 +186,9 @@ impl Transfer<'_> {
             "{} Job {owner} was not deleted, but may have lost the key. If a new job has the key, both jobs run unless you remove one.",
             error.message
         );
-        Error { message, ..error }
+        // A bulk change must stop and show this, instead of skipping the add.
+        let kind = if error.kind == ErrorKind::InvalidInput { ErrorKind::Other } else { error.kind };
+        Error { kind, message, ..error }
     }
 }
 

@@ -1,0 +1,50 @@
+//! Pages through a job list for a search, which needs the server's records instead of rows.
+
+use crate::Client;
+use crate::job_list::{identities, state_names};
+use crate::page_size::size_of_value;
+use onceover_backend::budget::PageSize;
+use onceover_backend::{Error, JobState, ListCursor};
+use serde_json::{Value, json};
+
+/// Pages overlap, so each needs at least two rows.
+const PAGE_ROWS_MIN: u64 = 2;
+
+/// Lists the newest jobs first. Workers take the oldest ones, which does not shift the others in this order.
+pub(crate) struct JobSearch<'a> {
+    client: &'a Client,
+    queue: &'a str,
+    states: Vec<&'static str>,
+    size: PageSize,
+    pub cursor: ListCursor,
+}
+
+pub(crate) struct SearchPage {
+    /// Includes the records that the page shares with earlier ones.
+    pub jobs: Vec<Value>,
+    pub new_jobs: usize,
+    pub bytes: usize,
+}
+
+impl<'a> JobSearch<'a> {
+    pub fn new(client: &'a Client, queue: &'a str, states: &[JobState], page_rows_max: u64) -> JobSearch<'a> {
+        let states = states.iter().copied().flat_map(state_names).collect();
+        JobSearch { client, queue, states, size: PageSize::new(page_rows_max), cursor: ListCursor::default() }
+    }
+
+    pub async fn next(&mut self) -> Result<SearchPage, Error> {
+        let request = |limit: u64| {
+            let limit = limit.max(PAGE_ROWS_MIN);
+            let offset = self.cursor.offset(limit as usize);
+            json!({ "cmd": "GetJobs", "queue": self.queue, "state": self.states, "offset": offset, "limit": limit, "asc": false })
+        };
+        let mut page = self.client.connection().query_page(&mut self.size, request).await?;
+        let bytes = size_of_value(&page.response);
+        let limit = page.limit.max(PAGE_ROWS_MIN) as usize;
+        let identities = identities(&page.response)?;
+        let jobs = page.response["jobs"].as_array_mut().map(std::mem::take).unwrap_or_default();
+        let new_jobs = self.cursor.unseen(&identities, limit, &jobs).len();
+        self.cursor.advance(&identities, limit);
+        Ok(SearchPage { jobs, new_jobs, bytes })
+    }
+}
