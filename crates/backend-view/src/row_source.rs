@@ -13,7 +13,7 @@ use onceover_backend::{
     Backend, Cleanup, Error, ErrorKind, Guarded, Instant, Job, Key, Owner, Queue, QueueName, Verdict, async_trait,
 };
 use onceover_views::api::request::{JobsQuery, KeyRef, KeysQuery};
-use onceover_views::api::view::{ApiError, JobRow, KeyRow};
+use onceover_views::api::view::{ApiError, ApiErrorCode, JobRow, KeyRow};
 use onceover_views::query::limits::{
     BULK_JOBS_MAX, BULK_KEYS_MAX, REMOTE_BATCH_SIZE, REMOTE_ROW_BYTES_MAX, SAMPLE_ROWS,
 };
@@ -81,15 +81,21 @@ impl RowSource for Connection {
 
     async fn find_jobs(&self, ids: Vec<String>, is_fresh: bool) -> Result<FoundJobs, ApiError> {
         let mut jobs = Vec::new();
+        let mut gone = Vec::new();
         for id in ids {
-            jobs.push(match cached_job(self, &id).filter(|_| !is_fresh) {
-                Some(job) => job,
-                None => read(self, &id).await?.job.truncated(REMOTE_ROW_BYTES_MAX),
-            });
+            if let Some(job) = cached_job(self, &id).filter(|_| !is_fresh) {
+                jobs.push(job);
+                continue;
+            }
+            match read(self, &id).await {
+                Ok(detail) => jobs.push(detail.job.truncated(REMOTE_ROW_BYTES_MAX)),
+                Err(error) if error.code == ApiErrorCode::NotFound => gone.push(id),
+                Err(error) => return Err(error),
+            }
         }
         let cache = self.cache();
         let sample = jobs.iter().take(SAMPLE_ROWS).map(|job| cache.job_row(job, &Value::Null)).collect();
-        Ok(FoundJobs { jobs, sample, ..FoundJobs::default() })
+        Ok(FoundJobs { jobs, sample, gone, ..FoundJobs::default() })
     }
 
     async fn search_jobs(&self, query: JobsQuery) -> Result<FoundJobs, ApiError> {

@@ -51,7 +51,8 @@
     const jobs = bulk.jobs;
     if (!jobs || !seen) return;
     const result = await send({ type: 'bulkJobs', action: bulk.action, jobs, plan: seen.plan });
-    if (result?.ok || result?.code === 'stopped') ondone();
+    // A selection freezes its list, and even a change that fails can have changed some jobs.
+    if (result) ondone();
   }
 </script>
 
@@ -96,6 +97,7 @@
         {#if row.found}<span class="match" data-testid="jobs.bulk.match"><MatchText match={row.found} /></span>{/if}
       {/snippet}
     </SampleList>
+  {:else if preview.gone}<p>The jobs no longer exist.</p>
   {:else if !preview.error}<p>Counting…</p>{/if}
 </ConfirmDialog>
 

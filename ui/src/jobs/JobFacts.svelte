@@ -41,7 +41,8 @@
   </dl>
   <hr />
 {/if}
-<dl class="facts-list">
+<!-- The first column grows to fit the names of the options. -->
+<dl class="facts-list" style:grid-template-columns="minmax(104px, max-content) minmax(40%, 1fr)">
   {#if row.name}<dt>Job name</dt>
     <dd>{visible(row.name)}</dd>{/if}
   {#if row.key && row.removed}<dt>Key</dt>

@@ -55,9 +55,8 @@
     if (!seen) return;
     const keys = seen.keys.map(({ queue, key }): [string, string] => [queue, key]);
     const result = await send({ type: 'releaseKeys', keys: seen.keys, leaveOutActive: leaveOut });
-    if (!result?.ok) return;
-    ondone();
-    released.keys = keys;
+    if (result) ondone();
+    if (result?.ok) released.keys = keys;
   }
 </script>
 

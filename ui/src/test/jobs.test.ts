@@ -133,6 +133,17 @@ it('many jobs are removed only after a question, and those left alone are listed
   expect(within(list).getByTestId('leftAlone.item').textContent).toContain('It is active');
 });
 
+it('a change that fails halfway clears the selection, so that the list is live again', async () => {
+  host.handlers.bulkJobs = () => done('Removed 1 job. Stopped after an error.', { ok: false, code: 'notPossible' });
+  const { user, rows } = await open();
+  for (const row of rows) await user.click(within(row).getByTestId('jobs.check'));
+  await user.click(await screen.findByTestId('jobs.bulk.remove'));
+  await waitFor(() => expect(screen.getByTestId('jobs.bulk.dialog.confirm').textContent).toBe('Remove 1 job'));
+  await user.click(screen.getByTestId('jobs.bulk.dialog.confirm'));
+  await screen.findByTestId('jobs.bulk.dialog.refresh');
+  expect(screen.queryByTestId('jobs.bulk.remove')).toBeNull();
+});
+
 it('a shortcut applies to the selected rows, and not to the active row', async () => {
   const { user, rows } = await open();
   await user.click(within(rows[1]!).getByTestId('jobs.check'));
