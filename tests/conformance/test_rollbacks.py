@@ -49,6 +49,29 @@ def test_again_adds_only_the_jobs_that_a_rollback_has_lost(t):
     assert waiting(t) == [0, 1, 2, 3]
 
 
+@on("bullmq", "bull")
+def test_a_job_stands_for_only_one_of_the_equal_copies_that_got_its_id(t):
+    jobs = [t.server.add("q", {"v": 0}) for _ in range(2)]
+    output = remove_all(t)
+    roll_back = snapshot(t)
+    [lost] = rows(*in_queue(t, "replay", "--removed", jobs[0], "--yes"))
+    roll_back()
+    assert [row["job"] for row in undo(output)] == [lost["job"]]
+    undo(output.rstrip() + " --again")
+    assert (undo(output.rstrip() + " --again", code=3), waiting(t)) == ([], [0, 0])
+
+
+@on("bullmq")
+def test_a_job_does_not_stand_for_a_copy_with_another_key(t):
+    jobs = [t.server.add("q", {"v": 0}, key=key) for key in "ab"]
+    output = remove_all(t)
+    roll_back = snapshot(t)
+    run(*in_queue(t, "replay", "--removed", jobs[0], "--yes"))
+    roll_back()
+    undo(output)
+    assert [row["id"] for row in undo(output.rstrip() + " --again")] == [jobs[0]]
+
+
 @on("bunqueue", "onceover")
 def test_again_adds_only_the_jobs_that_a_broker_lacks(t):
     jobs = [t.server.add("q", {"v": v}) for v in range(3)]

@@ -214,6 +214,14 @@ impl Change {
         let object = self.item.as_ref().zip(changed).map_or_else(|| self.object.clone(), counted);
         format!("{} {object}{}", self.verb.past, self.place)
     }
+
+    /// Counts the items that were certainly changed before a step whose outcome is unknown.
+    pub(crate) fn unconfirmed_result(&self, changed: Option<u64>) -> String {
+        if self.item.is_none() || changed.unwrap_or(0) == 0 {
+            return self.intent();
+        }
+        format!("{}, and possibly more", self.result(changed))
+    }
 }
 
 /// Puts a name between backticks. The name is shortened, and cannot end the quotation.

@@ -80,7 +80,12 @@ impl Recording {
         }
         let limit = |text: &str| shortened(text, TEXT_CHARS_MAX);
         let is_made = matches!(outcome, Outcome::Done | Outcome::Partial);
-        let summary = summary.unwrap_or_else(|| if is_made { change.result(changed) } else { change.intent() });
+        let summary = match summary {
+            Some(summary) => summary,
+            None if is_made => change.result(changed),
+            None if outcome == Outcome::Unconfirmed => change.unconfirmed_result(changed),
+            None => change.intent(),
+        };
         let mut summary = match (&added, &change.queue) {
             (Some((job, Decision::Created | Decision::Replaced)), Some(queue)) if change.target.is_none() => {
                 format!("Added job {} to {}", quoted(job), quoted(queue))

@@ -65,6 +65,11 @@ impl Error {
         Error { field: Some(field), ..Error::new(ErrorKind::InvalidInput, message) }
     }
 
+    /// Returns whether the message could quote a payload or a secret.
+    pub fn may_quote_input(&self) -> bool {
+        matches!(self.kind, ErrorKind::InvalidInput | ErrorKind::Other)
+    }
+
     /// Returns the error for a Sentinel password that is missing or wrong.
     pub fn sentinel_login(message: impl Into<String>) -> Error {
         Error { field: Some(Error::SENTINEL_PASSWORD), ..Error::new(ErrorKind::Unauthenticated, message) }

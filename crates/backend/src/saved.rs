@@ -161,6 +161,8 @@ pub struct CopyFacts {
     pub is_same_server: bool,
     /// The job that the last replay created, if that was confirmed.
     pub brought_back_as: Option<String>,
+    /// Whether a replay was sent, but not confirmed.
+    pub may_be_back: bool,
 }
 
 /// What a job belongs to.

@@ -49,6 +49,7 @@ fn removal_remarks(job: &Job) -> Vec<&'static str> {
         (saved.is_some_and(|saved| !saved.is_confirmed), "unconfirmed"),
         (saved.is_some_and(|saved| !saved.is_same_server), "server unverified"),
         (is_brought_back, "brought back"),
+        (saved.is_some_and(|saved| saved.may_be_back) && job.links.replayed_by.is_none(), "may be back"),
         (!is_brought_back && job.links.replayed_by.is_some(), "replayed"),
     ];
     remarks.into_iter().filter(|(applies, _)| *applies).map(|(_, remark)| remark).collect()

@@ -155,8 +155,8 @@ impl Recorder {
     /// Records the outcome. A command that was declined, or had nothing to do, leaves no entry.
     pub fn finish(&self, completion: Completion) {
         let mut tally = self.counter.tally();
-        if let Some(error) = self.bring_back_error.get() {
-            tally.error.get_or_insert_with(|| error.clone());
+        if let Some(error) = self.bring_back_error.get().filter(|_| !tally.is_unconfirmed()) {
+            tally.error = Some(error.clone());
         }
         self.recording.resolve_queue(|_| tally.queue.as_ref().map(QueueName::short));
         let refusal = tally.refusal.as_ref().or(self.refusal.get()).map_or(CHANGED, String::as_str);
@@ -191,10 +191,7 @@ fn ending(tally: Tally) -> Ending {
     if error.kind == ErrorKind::ReadOnly && tally.applied == 0 {
         return Ending::new(Outcome::ReadOnly);
     }
-    Ending {
-        is_detail_safe: !matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::Other),
-        ..ending.because(error)
-    }
+    Ending { is_detail_safe: !error.may_quote_input(), ..ending.because(error) }
 }
 
 fn explain_skipped(tally: &Tally) -> Option<String> {

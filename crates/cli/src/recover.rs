@@ -40,7 +40,8 @@ pub async fn recover(backend: &Guarded, args: &RecoverOptions) -> Result<u8, Err
         }
     }
     note(sent.message());
-    sent.error.map_or(Ok(if is_partial || sent.changed > 0 { CHANGED } else { 0 }), Err)
+    let code = if is_partial || sent.has_omissions() { CHANGED } else { 0 };
+    sent.error.map_or(Ok(code), Err)
 }
 
 /// Reads the adds to recover, and reports those that only the user can judge.

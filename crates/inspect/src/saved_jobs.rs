@@ -275,7 +275,7 @@ impl<'a> SavedSource<'a> {
             ..Ending::of_items(progress.added, !result.ok || progress.omitted() > 0, is_unconfirmed)
         };
         let detail = match &progress.error {
-            Some(error) => (error.kind == ErrorKind::Interrupted).then(|| error.to_string()),
+            Some(error) => (!error.may_quote_input()).then(|| error.to_string()),
             None => progress.omission_note(),
         };
         if let Some(detail) = detail {

@@ -216,6 +216,7 @@ impl<'a> SavedSource<'a> {
         let Some(copy) = saved::copies_of_logged(self.archive, &selection, &job)?.pop() else { return Ok(None) };
         removal.change = Some(copy.change.clone());
         removal.is_brought_back = copy.replayed_as.is_some().then_some(true);
+        removal.may_be_back = copy.may_be_back().then_some(true);
         Ok(text::replayed(&copy))
     }
 
@@ -236,6 +237,7 @@ impl<'a> SavedSource<'a> {
             seq: 0,
             is_lost: None,
             is_brought_back: saved.replayed_as.is_some().then_some(true),
+            may_be_back: saved.may_be_back().then_some(true),
             replayed_by: None,
             change: Some(saved.change.clone()),
             copy: Some(copy),

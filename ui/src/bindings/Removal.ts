@@ -15,6 +15,10 @@ isLost?: boolean,
  */
 isBroughtBack?: boolean, 
 /**
+ * True if the add of the job's saved copy was sent, but not confirmed.
+ */
+mayBeBack?: boolean, 
+/**
  * The add that has replayed the job's add, if its job is pending or has completed.
  */
 replayedBy?: number, 

@@ -11,6 +11,7 @@ export function stateWord(row: JobRow): (typeof STATES)['active'] {
   const word = STATES[row.state];
   if (row.removed?.isBroughtBack) return { ...STATES.waiting, icon: 'redo', text: 'Brought back' };
   if (row.removed?.replayedBy) return { ...STATES.waiting, icon: 'redo', text: 'Replayed' };
+  if (row.removed?.mayBeBack) return { ...word, icon: 'warn', color: 'warn', text: 'May be back' };
   if (row.removed?.copy?.isConfirmed === false) return { ...word, icon: 'warn', color: 'warn', text: 'Unconfirmed' };
   if (row.removed && row.state === 'gone') return { ...STATES.waiting, icon: 'trash', text: 'Removed' };
   if (row.removed) return { ...word, text: `${capitalized(word.text)}, removed` };

@@ -63,6 +63,10 @@ pub fn require_add_log(backend: &dyn Backend) -> Result<(), Error> {
     Err(Error::new(ErrorKind::Forbidden, message))
 }
 
+fn is_missing(add: &Add) -> bool {
+    add.trace.status.as_ref().is_some_and(|report| report.is_missing)
+}
+
 fn age(add: &Add) -> u64 {
     add.trace.status.as_ref().map(|report| report.age).or(add.seq()).unwrap_or(0)
 }
@@ -93,8 +97,8 @@ impl Recovery {
     /// Returns one add for each key or job ID, oldest first. Each add comes with its number in its list.
     pub fn pick<'a>(&mut self, adds: &'a [(u64, Add)]) -> Vec<&'a (u64, Add)> {
         let mut ordered: Vec<&(u64, Add)> = adds.iter().collect();
-        // The newest replay stands for its original, whose payload it may have corrected.
-        ordered.sort_by_key(|(seq, add)| std::cmp::Reverse((age(add), *seq)));
+        // The newest replay stands for its original, whose payload it may have corrected, unless only the original can be sent.
+        ordered.sort_by_key(|(seq, add)| std::cmp::Reverse((age(add), is_missing(add), *seq)));
         ordered.dedup_by_key(|(_, add)| age(add));
         if self.options.oldest_first {
             ordered.reverse();
@@ -203,13 +207,22 @@ pub struct Progress {
     pub replayed: u64,
     /// The adds that were skipped or dropped because something had changed after the preview.
     pub changed: u64,
+    rejected: u64,
+    /// Why the server rejected the first of those adds.
+    rejection: Option<String>,
     /// The error that must end the recovery.
     pub error: Option<Error>,
 }
 
 impl Progress {
+    /// Returns whether a planned add was skipped or rejected.
+    pub fn has_omissions(&self) -> bool {
+        self.changed + self.rejected > 0
+    }
+
     /// Sends one step, and returns the server's decision if it was sent.
     pub async fn send(&mut self, backend: &Guarded, step: Step) -> Option<AddReport> {
+        let seq = step.seq;
         match step.send(backend).await {
             Ok(Some(report)) if report.is_created || report.is_deferred => {
                 self.replayed += 1;
@@ -221,6 +234,10 @@ impl Progress {
             }
             Err(ActionError::Refused(_)) => self.changed += 1,
             Err(ActionError::Backend(error)) if error.message.contains(ALREADY_RECOVERED) => self.changed += 1,
+            Err(ActionError::Backend(error)) if error.kind == ErrorKind::InvalidInput => {
+                self.rejected += 1;
+                self.rejection.get_or_insert_with(|| format!("Add #{seq}: {}", error.message));
+            }
             Err(ActionError::Unknown(message)) => self.error = Some(Error::new(ErrorKind::Unconfirmed, message)),
             Err(ActionError::Backend(error)) => self.error = Some(error),
         }

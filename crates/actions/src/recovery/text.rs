@@ -80,6 +80,9 @@ impl Progress {
         if self.changed > 0 {
             text += &format!(" Skipped {} whose status or key changed after the preview.", plural(self.changed, "add"));
         }
+        if let Some(reason) = &self.rejection {
+            text += &format!(" Could not replay {}. {}", plural(self.rejected, "add"), visible_sentence(reason));
+        }
         if self.error.is_some() {
             text += " The recovery stopped early. Repeating it sends only what is still missing.";
         }

@@ -1,18 +1,18 @@
 //! Adds saved jobs again, each with an ordinary add plan. Payloads stay in the file until they are sent.
 
 use super::original_adds::OriginalAdds;
-use super::presence::{self, Presence};
+use super::presence::{self, CountedJobs, Presence};
 use super::repetition::Repetition;
+use super::send::{Step, linked, send_batch};
 use super::{Copies, Progress, explain_missing, storage, text};
-use crate::ActionError;
 use crate::adds::{self, AddReport, Warnings};
 use onceover_activity::saved::{SavedJob, Selection};
 use onceover_backend::batch_checks::in_batch;
 use onceover_backend::budget::BATCH_SIZE;
-use onceover_backend::saved::{CopyStore, Tie, deferred_id};
+use onceover_backend::saved::Tie;
 use onceover_backend::{
-    AddEdits, AddJob, AddRequest, Backend, BoxFuture, Decision, Error, ErrorKind, Guarded, Job, JobState, QueueName,
-    Result, System,
+    AddEdits, AddJob, AddRequest, Backend, BoxFuture, Error, ErrorKind, Guarded, Job, JobState, QueueName, Result,
+    System,
 };
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::decision::predicted_sentences;
@@ -67,23 +67,9 @@ pub struct BringBack {
     older_copies: Option<String>,
     /// The copies that share their key with a later job of their change, and for each whether that is its deferred add.
     superseded: HashMap<i64, bool>,
+    counted: CountedJobs,
     skipped: Remarks,
     warnings: Remarks,
-}
-
-struct Step {
-    number: i64,
-    /// Numbers start again if the file is deleted.
-    change: String,
-    replays: i64,
-    /// The versions of the work that the preview allows the add to delete.
-    losses: Vec<String>,
-    /// The job's add in a broker's log.
-    seq: Option<u64>,
-    /// The add that had replayed that add at the time of the preview.
-    logged_replay: Option<u64>,
-    /// See [`BringBack::recheck`].
-    is_outdated: bool,
 }
 
 /// For each kind of remark, the number of jobs, and the ID and sentences of the first.
@@ -122,11 +108,6 @@ impl QueueFacts {
     }
 }
 
-/// Links a request to its original add, so that a recovery does not send that one too.
-fn linked(request: AddRequest, seq: Option<u64>) -> AddRequest {
-    AddRequest { seq, status: seq.map(|_| Box::default()), ..request }
-}
-
 /// Returns whether an error concerns only one add.
 fn is_rejection(error: &Error) -> bool {
     matches!(error.kind, ErrorKind::InvalidInput | ErrorKind::TooLarge)
@@ -160,7 +141,7 @@ impl BringBack {
         numbers: &[i64],
         queues: &mut HashMap<QueueName, QueueFacts>,
     ) -> Result<()> {
-        let found = presence::read(copies, numbers).await?;
+        let found = presence::read(copies, numbers, &mut self.counted).await?;
         for (index, number) in numbers.iter().enumerate() {
             let Some(saved) = copies.get(*number)? else { continue };
             if found.is_outdated(&saved) {
@@ -414,78 +395,4 @@ impl BringBack {
             progress
         })
     }
-}
-
-/// Sends one add at a time, so that a crash leaves at most one job whose add may have arrived.
-async fn send_batch(
-    copies: &Copies,
-    steps: &[Step],
-    progress: &mut Progress,
-    on_added: &(dyn Fn(&Job, &AddReport) + Sync),
-) -> Result<()> {
-    for step in steps {
-        match send(copies, step).await {
-            Ok((job, report)) => {
-                progress.record(&report);
-                copies.archive.record_progress(1);
-                on_added(&job, &report);
-            }
-            Err(ActionError::Refused(reason)) => progress.skip(reason),
-            Err(ActionError::Unknown(message)) => return Err(Error::new(ErrorKind::Unconfirmed, message)),
-            Err(ActionError::Backend(error)) => return Err(error),
-        }
-    }
-    Ok(())
-}
-
-async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionError> {
-    let refused = |reason: &str| ActionError::Refused(reason.to_owned());
-    let saved = copies.get(step.number)?.filter(|saved| saved.change == step.change);
-    let saved = saved.ok_or_else(|| refused("A copy was erased after the preview."))?;
-    let backend = copies.backend(&saved.copy.job.queue)?;
-    // A request for Redis has the due time itself.
-    let needs_delay = saved.copy.job.runs_at.is_some() && !backend.system().is_on_redis();
-    let now = if needs_delay { backend.prepare_step(backend.now()).await? } else { 0 };
-    let request = linked(backend.request_of_copy(&saved.copy, now)?, step.seq);
-    // The preview does not check every add, and one that is invalid must not block the others.
-    let skip_if_invalid = |error: ActionError| match error {
-        ActionError::Backend(error) if error.kind == ErrorKind::InvalidInput => {
-            refused(&format!("Job {}: {}", code(&saved.copy.job.id), error.message))
-        }
-        other => other,
-    };
-    let plan = backend.prepare_step(backend.plan_request(&request, &AddEdits::default())).await;
-    let plan = plan.map_err(|error| skip_if_invalid(error.into()))?;
-    if !plan.prediction.decision.creates_work()
-        || plan.prediction.loss_versions().iter().any(|loss| !step.losses.contains(loss))
-    {
-        return Err(refused("Another job took the key or ID after the preview."));
-    }
-    if step.is_outdated || !copies.archive.claim(step.number, step.replays).map_err(storage)? {
-        return Err(refused("Another command or window has replayed the job or brought it back since the preview."));
-    }
-    let sent = match adds::send(backend, plan).await {
-        // The claim remains, so that the job is not added twice.
-        Err(unknown @ ActionError::Unknown(_)) => return Err(unknown),
-        Ok(report) if !(report.is_created || report.is_deferred || report.result.decision == Decision::Unknown) => {
-            Err(refused(&report.message))
-        }
-        sent => sent.map_err(skip_if_invalid),
-    };
-    let created = sent.as_ref().ok().map(|report| match &saved.copy.job.key {
-        // The response names the key's owner.
-        Some(key) if report.is_deferred => deferred_id(key),
-        _ => report.result.job.clone(),
-    });
-    let is_recorded = copies.archive.finish_claim(&saved, created.as_deref()).is_ok();
-    let mut report = sent?;
-    if !is_recorded {
-        let job = code(&saved.copy.job.id);
-        let note = format!(
-            "Job {job} is back, but that could not be recorded. Its copy will say that the add was not confirmed."
-        );
-        report.message += &format!(" {note}");
-        report.result.notes.push(note);
-    }
-    Ok((saved.copy.job, report))
 }

@@ -8,6 +8,7 @@ mod original_adds;
 mod presence;
 mod progress;
 mod repetition;
+mod send;
 pub mod text;
 
 pub use bring_back::BringBack;

@@ -4,8 +4,8 @@
 use super::{Copies, storage};
 use onceover_activity::saved::{SavedJob, Selection};
 use onceover_backend::saved::{CopyMatch, CopyRead};
-use onceover_backend::{Backend, ErrorKind, Guarded, Job, QueueName, Result, System};
-use std::collections::{BTreeMap, HashMap};
+use onceover_backend::{Backend, ErrorKind, Guarded, Job, QueueName, Result, System, hash_of};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 pub(super) enum Presence {
     /// The removed job itself exists.
@@ -45,8 +45,12 @@ impl Found {
     }
 }
 
+/// The jobs that already stand for a copy. After a failover, Redis can give one ID to two copies, whose payloads may be equal.
+#[derive(Default)]
+pub(super) struct CountedJobs(HashSet<u64>);
+
 /// Checks one batch of copies.
-pub(super) async fn read(copies: &Copies, numbers: &[i64]) -> Result<Found> {
+pub(super) async fn read(copies: &Copies, numbers: &[i64], counted: &mut CountedJobs) -> Result<Found> {
     let mut found = Found::default();
     for (queue, Lookups { jobs, meanings }) in lookups(copies, numbers, &mut found)? {
         let backend = copies.backend(&queue)?;
@@ -58,7 +62,8 @@ pub(super) async fn read(copies: &Copies, numbers: &[i64]) -> Result<Found> {
             let (read_jobs, rest) = unread.split_at(reads.len());
             unread = rest;
             for ((wanted, read), (number, meaning)) in read_jobs.iter().zip(reads).zip(meanings.by_ref()) {
-                if let Some(presence) = compare(backend, wanted, read, meaning)? {
+                let Some(presence) = compare(backend, wanted, read, meaning)? else { continue };
+                if !matches!(presence, Presence::BroughtBack) || counted.0.insert(hash_of(&(&queue, &wanted.id))) {
                     found.presence.entry(number).or_insert(presence);
                 }
             }
@@ -113,8 +118,8 @@ fn lookups(copies: &Copies, numbers: &[i64], found: &mut Found) -> Result<BTreeM
             lookups.jobs.push(Job { id, ..job.clone() });
             lookups.meanings.push((number, Presence::BroughtBack));
         }
-        // On bunqueue, each lookup counts toward the rate limit, so removals are checked only after a restart.
-        let is_trusted = saved.is_verified && backend.system() == System::Bunqueue;
+        // On bunqueue, each lookup counts toward the rate limit, so confirmed removals are checked only after a restart.
+        let is_trusted = saved.is_verified && saved.is_confirmed && backend.system() == System::Bunqueue;
         if !is_trusted && !saved.copy.is_deferred_add {
             lookups.jobs.push(job);
             lookups.meanings.push((number, Presence::Original));
@@ -132,7 +137,8 @@ fn compare(backend: &Guarded, wanted: &Job, read: CopyRead, meaning: Presence) -
     };
     if matches!(meaning, Presence::BroughtBack) {
         // Another job can have reused the ID.
-        return Ok(current.job.may_have_work_of(wanted).then_some(meaning));
+        let has_other_key = matches!((&current.job.key, &wanted.key), (Some(key), Some(saved)) if key != saved);
+        return Ok((current.job.may_have_work_of(wanted) && !has_other_key).then_some(meaning));
     }
     Ok(match backend.match_copy(wanted, &current) {
         CopyMatch::Same => Some(Presence::Original),

@@ -10,6 +10,8 @@ const ORIGINAL: &str =
     "The server has a job with this ID and creation time. A failover or a restart may have undone the removal.";
 const AMBIGUOUS: &str =
     "The server has a job with this ID and creation time, but another name or payload. It may be the same job, edited.";
+const UNCHECKED: &str =
+    "The removal was not confirmed, and Onceover cannot check whether the server still has the job.";
 
 #[derive(Clone, Copy, strum::IntoStaticStr)]
 enum Kind {
@@ -17,6 +19,8 @@ enum Kind {
     Original,
     /// See [`Presence::Ambiguous`].
     Ambiguous,
+    /// The removal was not confirmed, and the lookup of the job has failed.
+    Unchecked,
     /// See [`Presence::BroughtBack`]. Also if a broker's add log shows that the new job has completed.
     BroughtBack,
     /// See [`Presence::RemovedAgain`].
@@ -27,6 +31,8 @@ enum Kind {
     Missing,
     /// The job was brought back, and its fate is unknown.
     Replayed,
+    /// Only a broker's add log shows a replay, whose job is pending or has completed.
+    Logged,
     /// An add was sent, but not confirmed.
     Sent,
 }
@@ -45,10 +51,14 @@ impl Repetition {
         logged_replay: Option<u64>,
     ) -> Option<Repetition> {
         let logged = logged_replay.map(text::replayed_by);
-        let (kind, reason) = match (presence, text::replayed(saved).or(logged)) {
+        let reason = if saved.replayed_as.is_some() { text::replayed(saved) } else { logged.or(text::replayed(saved)) };
+        let (kind, reason) = match (presence, reason) {
             (Some(Presence::Original), _) => (Kind::Original, ORIGINAL.to_owned()),
             // With a custom ID, the add's own prediction names the other job.
             (Some(Presence::Ambiguous), None) if request.job.id.is_none() => (Kind::Ambiguous, AMBIGUOUS.to_owned()),
+            (Some(Presence::Unknown(cause)), None) if !saved.is_confirmed => {
+                (Kind::Unchecked, format!("{UNCHECKED} {}.", cause.trim_end_matches('.')))
+            }
             (_, None) => return None,
             (Some(Presence::BroughtBack), Some(reason)) => (Kind::BroughtBack, reason),
             (Some(Presence::RemovedAgain { id, change, back_as }), Some(mut reason)) => {
@@ -60,7 +70,8 @@ impl Repetition {
             (None, Some(reason)) if saved.replayed_as.is_some() && !saved.was_deferred() => {
                 (if logged_replay.is_some() { Kind::BroughtBack } else { Kind::Missing }, reason)
             }
-            (_, Some(reason)) if saved.replayed_as.is_some() || logged_replay.is_some() => (Kind::Replayed, reason),
+            (_, Some(reason)) if saved.replayed_as.is_some() => (Kind::Replayed, reason),
+            (_, Some(reason)) if logged_replay.is_some() => (Kind::Logged, reason),
             (_, Some(reason)) => (Kind::Sent, reason),
         };
         Some(Repetition { kind, reason })
@@ -75,22 +86,21 @@ impl Repetition {
         match self.kind {
             // The later copy would not show that its work has come back.
             Kind::RemovedAgain | Kind::BackAgain => false,
-            Kind::Original | Kind::BroughtBack => is_single,
-            Kind::Ambiguous | Kind::Missing | Kind::Replayed | Kind::Sent => true,
+            Kind::Original | Kind::Unchecked | Kind::BroughtBack | Kind::Logged | Kind::Sent => is_single,
+            Kind::Ambiguous | Kind::Missing | Kind::Replayed => true,
         }
     }
 
     /// Returns whether the job is known to have come back.
     pub fn is_certain(&self) -> bool {
-        !matches!(self.kind, Kind::Ambiguous | Kind::Sent)
+        !matches!(self.kind, Kind::Ambiguous | Kind::Unchecked | Kind::Sent)
     }
 
     /// Explains why the job is skipped. `is_single` is false if the user has selected a whole change.
     pub fn with_advice(&self, saved: &SavedJob, is_single: bool) -> String {
-        let only_that_job =
-            format!("bring back only that job (`onceoverd replay` with `{} --again`)", text::selection(saved));
         let advice = match self.kind {
-            Kind::Sent => &format!("If it is not in the queue and has not run, {only_that_job}."),
+            Kind::Sent => &unconfirmed_advice(saved),
+            Kind::Unchecked => &format!("Try again later. To add it without that check, {}.", only_that_job(saved)),
             Kind::Ambiguous => "If it is a different job, use `onceoverd replay` with `--again`.",
             Kind::Missing => {
                 "No job has that ID and payload now, so it may have run. If the server has lost it in a failover or restart \
@@ -99,9 +109,21 @@ impl Repetition {
             Kind::RemovedAgain => "If the job is still needed, use the later copy.",
             Kind::BackAgain => "If that job was lost, use the later copy with `--again`.",
             _ if is_single => "To add it a second time, use `onceoverd replay` with `--again`.",
-            Kind::Original | Kind::Replayed => &format!("To add it anyway, {only_that_job}."),
+            Kind::Original | Kind::Replayed | Kind::Logged => &format!("To add it anyway, {}.", only_that_job(saved)),
             Kind::BroughtBack => return self.reason.clone(),
         };
         format!("{} {advice}", self.reason)
     }
+}
+
+/// Says what to do about a job whose add was sent, but not confirmed.
+pub(super) fn unconfirmed_advice(saved: &SavedJob) -> String {
+    format!(
+        "Search for its payload, because only a custom ID is kept. If it is not in the queue and has not run, {}.",
+        only_that_job(saved)
+    )
+}
+
+fn only_that_job(saved: &SavedJob) -> String {
+    format!("bring back only that job (`onceoverd replay` with `{} --again`)", text::selection(saved))
 }

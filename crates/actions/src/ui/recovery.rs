@@ -90,9 +90,13 @@ pub async fn apply(log: &dyn AddLogSource, plan_id: Option<&str>, request: &Repl
     let result = match &progress.error {
         Some(error) => ended_early(error, format!("{} {}", progress.message(), error.message)),
         None if progress.replayed == 0 && progress.changed > 0 => refused(RefusalCode::Changed, progress.message()),
+        None if progress.replayed == 0 && progress.has_omissions() => {
+            refused(RefusalCode::Rejected, progress.message())
+        }
         None => done(progress.message()),
     };
     let is_unconfirmed = progress.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Unconfirmed);
-    let ending = Ending::of_items(progress.replayed, progress.changed > 0 || progress.error.is_some(), is_unconfirmed);
+    let ending =
+        Ending::of_items(progress.replayed, progress.has_omissions() || progress.error.is_some(), is_unconfirmed);
     Ok(ActionResult { ending: Some(ending), ..result })
 }

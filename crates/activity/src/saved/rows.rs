@@ -64,6 +64,11 @@ impl SavedJob {
         self.replayed_as.is_some() && self.replayed_as == self.copy.job.key.as_deref().map(deferred_id)
     }
 
+    /// Returns whether an add was sent to bring the job back, but not confirmed.
+    pub fn may_be_back(&self) -> bool {
+        self.replays > 0 && self.replayed_as.is_none()
+    }
+
     /// Returns the job as a row of a list.
     pub fn row(&self) -> Job {
         let facts = CopyFacts {
@@ -71,6 +76,7 @@ impl SavedJob {
             is_confirmed: self.is_confirmed,
             is_same_server: self.is_verified,
             brought_back_as: self.replayed_as.clone(),
+            may_be_back: self.may_be_back(),
         };
         let mut job = self.copy.job.clone();
         job.links.saved = Some(Box::new(facts));

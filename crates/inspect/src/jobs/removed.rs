@@ -225,6 +225,7 @@ fn row(core: &CoreView<'_>, entry: &AddEntry, facts: &JobFacts<'_>) -> JobRow {
             change: None,
             copy: None,
             is_brought_back: None,
+            may_be_back: None,
             replayed_by: core.add_log.replayed_by(entry),
             seq: entry.seq,
             is_lost: entry.is_lost().then_some(true),

@@ -151,6 +151,10 @@ pub struct Removal {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub is_brought_back: Option<bool>,
+    /// True if the add of the job's saved copy was sent, but not confirmed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub may_be_back: Option<bool>,
     /// The add that has replayed the job's add, if its job is pending or has completed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]

@@ -1,0 +1,108 @@
+//! Sends the adds that bring saved jobs back, and records each on its copy.
+
+use super::repetition::unconfirmed_advice;
+use super::{Copies, Progress, storage};
+use crate::ActionError;
+use crate::adds::{self, AddReport};
+use onceover_backend::saved::{CopyStore, deferred_id};
+use onceover_backend::{AddEdits, AddRequest, Backend, Decision, Error, ErrorKind, Job, Result};
+use onceover_views::text::words::code;
+
+/// One planned add.
+pub(super) struct Step {
+    pub number: i64,
+    /// Numbers start again if the file is deleted.
+    pub change: String,
+    pub replays: i64,
+    /// The versions of the work that the preview allows the add to delete.
+    pub losses: Vec<String>,
+    /// The job's add in a broker's log.
+    pub seq: Option<u64>,
+    /// The add that had replayed that add at the time of the preview.
+    pub logged_replay: Option<u64>,
+    /// See [`BringBack::recheck`](super::BringBack::recheck).
+    pub is_outdated: bool,
+}
+
+/// Links a request to its original add, so that a recovery does not send that one too.
+pub(super) fn linked(request: AddRequest, seq: Option<u64>) -> AddRequest {
+    AddRequest { seq, status: seq.map(|_| Box::default()), ..request }
+}
+
+/// Sends one add at a time, so that a crash leaves at most one job whose add may have arrived.
+pub(super) async fn send_batch(
+    copies: &Copies,
+    steps: &[Step],
+    progress: &mut Progress,
+    on_added: &(dyn Fn(&Job, &AddReport) + Sync),
+) -> Result<()> {
+    for step in steps {
+        match send(copies, step).await {
+            Ok((job, report)) => {
+                progress.record(&report);
+                copies.archive.record_progress(1);
+                on_added(&job, &report);
+            }
+            Err(ActionError::Refused(reason)) => progress.skip(reason),
+            Err(ActionError::Unknown(message)) => return Err(Error::new(ErrorKind::Unconfirmed, message)),
+            Err(ActionError::Backend(error)) => return Err(error),
+        }
+    }
+    Ok(())
+}
+
+async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionError> {
+    let refused = |reason: &str| ActionError::Refused(reason.to_owned());
+    let saved = copies.get(step.number)?.filter(|saved| saved.change == step.change);
+    let saved = saved.ok_or_else(|| refused("A copy was erased after the preview."))?;
+    let backend = copies.backend(&saved.copy.job.queue)?;
+    // A request for Redis has the due time itself.
+    let needs_delay = saved.copy.job.runs_at.is_some() && !backend.system().is_on_redis();
+    let now = if needs_delay { backend.prepare_step(backend.now()).await? } else { 0 };
+    let request = linked(backend.request_of_copy(&saved.copy, now)?, step.seq);
+    // The preview does not check every add, and one that is invalid must not block the others.
+    let skip_if_invalid = |error: ActionError| match error {
+        ActionError::Backend(error) if error.kind == ErrorKind::InvalidInput => {
+            refused(&format!("Job {}: {}", code(&saved.copy.job.id), error.message))
+        }
+        other => other,
+    };
+    let plan = backend.prepare_step(backend.plan_request(&request, &AddEdits::default())).await;
+    let plan = plan.map_err(|error| skip_if_invalid(error.into()))?;
+    if !plan.prediction.decision.creates_work()
+        || plan.prediction.loss_versions().iter().any(|loss| !step.losses.contains(loss))
+    {
+        return Err(refused("Another job took the key or ID after the preview."));
+    }
+    if step.is_outdated || !copies.archive.claim(step.number, step.replays).map_err(storage)? {
+        return Err(refused("Another command or window has replayed the job or brought it back since the preview."));
+    }
+    let sent = match adds::send(backend, plan).await {
+        // The claim remains, so that the job is not added twice.
+        Err(ActionError::Unknown(cause)) => {
+            let job = code(&saved.copy.job.id);
+            let advice = unconfirmed_advice(&saved);
+            return Err(ActionError::Unknown(format!("{cause} The unconfirmed add was for job {job}. {advice}")));
+        }
+        Ok(report) if !(report.is_created || report.is_deferred || report.result.decision == Decision::Unknown) => {
+            Err(refused(&report.message))
+        }
+        sent => sent.map_err(skip_if_invalid),
+    };
+    let created = sent.as_ref().ok().map(|report| match &saved.copy.job.key {
+        // The response names the key's owner.
+        Some(key) if report.is_deferred => deferred_id(key),
+        _ => report.result.job.clone(),
+    });
+    let is_recorded = copies.archive.finish_claim(&saved, created.as_deref()).is_ok();
+    let mut report = sent?;
+    if !is_recorded {
+        let job = code(&saved.copy.job.id);
+        let note = format!(
+            "Job {job} is back, but that could not be recorded. Its copy will say that the add was not confirmed."
+        );
+        report.message += &format!(" {note}");
+        report.result.notes.push(note);
+    }
+    Ok((saved.copy.job, report))
+}
