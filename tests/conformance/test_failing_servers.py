@@ -1,13 +1,14 @@
 """A server rejects writes or closes the connection in the middle of a removal or an undo."""
 import contextlib
 import sqlite3
+from pathlib import Path
 
 import pytest
 
 from conformance.drivers import Onceover
 from conformance.test_replace_races import ADD_MARKERS
 from conformance.test_saved_jobs import copies, in_queue, on, rows, run
-from kit.assertions import contains
+from kit.assertions import contains, until
 from kit.broker import Broker
 from kit.proxy import Disconnect, Proxy, Relay
 
@@ -99,6 +100,54 @@ def test_a_redis_without_replicas_is_explained_and_logged(t):
     contains(last_entry()["detail"], "too few replicas")
     run(*replay)
     assert waiting(t) == [0, 1, 2]
+
+
+@on("bullmq")
+def test_a_redis_that_cannot_save_stops_an_undo(t):
+    def fail_to_save():
+        redis("CONFIG", "SET", "save", "3600 1")
+        redis("BGSAVE")
+        until("the save has failed", lambda: "rdb_last_bgsave_status:err" in redis("INFO", "persistence"))
+
+    redis = t.server.redis
+    _, replay = remove_all(t)
+    snapshot = Path(redis("CONFIG", "GET", "dir")[1], redis("CONFIG", "GET", "dbfilename")[1])
+    snapshot.mkdir()
+    with restored(redis, "save"):
+        t.proxy.on_request = at_second_add(fail_to_save)
+        contains(run(*replay, code=1).stderr, "Brought back 1 job.", "Check its disk space")
+    snapshot.rmdir()
+    run(*replay)
+    assert waiting(t) == [0, 1, 2]
+
+
+@on("bullmq", "bull")
+def test_a_full_redis_stops_an_undo_instead_of_skipping_jobs(t):
+    _, replay = remove_all(t, ["x" * 100_000, "y", "z"])
+    with restored(t.server.redis, "maxmemory"):
+        t.server.redis("CONFIG", "SET", "maxmemory", 1)
+        assert "Skipped" not in run(*replay, code=1).stderr
+    contains(last_entry()["detail"], "out of memory")
+    assert len(rows(*replay)) == 3
+
+
+@on("bullmq")
+def test_a_payload_above_the_request_limit_does_not_block_an_undo(t):
+    large = "x" * 1_100_000
+    _, replay = remove_all(t, ["a", large, "z"])
+    with restored(t.server.redis, "proto-max-bulk-len"):
+        t.server.redis("CONFIG", "SET", "proto-max-bulk-len", "1mb")
+        contains(run(*replay, code=3).stderr, "Brought back 2 jobs.", "proto-max-bulk-len")
+    run(*replay)
+    assert waiting(t) == ["a", large, "z"]
+
+
+@on("bullmq", "bunqueue", "onceover")
+def test_the_activity_log_says_why_a_preview_has_refused_a_job(t):
+    job = t.server.add("q")
+    t.server.take("q")
+    output = run(*in_queue(t, "remove", job, "--yes"), code=3).stderr
+    contains(output, f"Skipped job {job}: {last_entry()['detail']}")
 
 
 @on("bullmq", "bull")

@@ -1,4 +1,7 @@
 """An undo or a recovery passes a job that the server rejects, and stops if the server rejects every add."""
+import contextlib
+import sqlite3
+
 import pytest
 
 from conformance.test_saved_jobs import copies, in_queue, on, rows, run
@@ -78,3 +81,18 @@ def test_a_recovery_passes_a_rejected_add_and_sends_it_later(t):
     t.server.complete("other", t.server.take("other"))
     run(*recover)
     assert waiting(t) == JOBS
+
+
+@on("bunqueue")
+@pytest.mark.parametrize("option", ["ttl", "timeout"])
+def test_an_option_that_only_embedded_bunqueue_accepts_does_not_block_the_others(t, option):
+    for job in JOBS:
+        t.server.add("q", {"v": job}, jobId=job)
+    t.server.server.kill()
+    with contextlib.closing(sqlite3.connect(t.server.server.file)) as database, database:
+        database.execute(f"UPDATE jobs SET {option} = 400 * 86400000 WHERE id = 'b'")
+    t.server.wire = t.server.server.start().wire
+    run(*in_queue(t, "remove", "--all", "--state=waiting", "--yes"))
+    replay = in_queue(t, "replay", "--change", copies(t.address)[0]["saved"]["change"], "--yes")
+    contains(run(*replay, code=3).stderr, f"`{option}` must be between")
+    assert waiting(t) == ["a", "c"]

@@ -99,7 +99,9 @@ pub async fn apply(
         report.record_one(job, outcome);
     };
     for (job, refusal) in plan.skipped.iter().filter(|(_, refusal)| is_reported(refusal)) {
-        record(job.clone(), refusal.clone().into());
+        let outcome = Outcome::from(refusal.clone());
+        backend.count_unsent(&outcome);
+        record(job.clone(), outcome);
     }
     if !plan.targets.is_empty()
         && let Err(error) = backend.change_jobs(plan, record).await

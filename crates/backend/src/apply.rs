@@ -167,7 +167,7 @@ impl Guarded {
         for ((job, target), links) in jobs.into_iter().zip(targets).zip(&links) {
             match skip_reason(target, links) {
                 Some(outcome) => {
-                    self.counter.iter().for_each(|counter| counter.record(&outcome));
+                    self.count_unsent(&outcome);
                     on_skipped(job, outcome);
                 }
                 None => unchanged.push(Target { job, consequences: target.consequences.clone(), level: target.level }),
@@ -184,9 +184,14 @@ impl Guarded {
 
     /// Reports an error that stops a change to the counter.
     pub(crate) fn counted_error<T>(&self, result: Result<T>) -> Result<T> {
-        result.inspect_err(|error| {
-            self.counter.iter().for_each(|counter| counter.record(&Outcome::Failed(error.clone())))
-        })
+        result.inspect_err(|error| self.count_unsent(&Outcome::Failed(error.clone())))
+    }
+
+    /// Reports the outcome of a change that was not sent to the counter.
+    pub fn count_unsent(&self, outcome: &Outcome) {
+        if let Some(counter) = &self.counter {
+            counter.record(outcome);
+        }
     }
 
     /// Sends one change. A timeout is [`ErrorKind::Unconfirmed`], because `Unreachable` would invite a retry.

@@ -128,6 +128,22 @@ it.each(['refs', 'matching'] as const)(
   },
 );
 
+it('a bulk release that fails clears the selection, so that the list is live again', async () => {
+  const preview = { revision: 1, now: NOW, keys: [seen], changed: 0, groups: [], active: 0, sample: [] };
+  host.handlers.keysPreview = () => ({ ...preview, undoable: false, note: null, outlook: null });
+  host.handlers.releaseKeys = () => done('Stopped after an error.', { ok: false, code: 'notPossible' });
+  const user = setupUser();
+  render(App);
+  await screen.findAllByTestId('keys.row');
+  screen.getByTestId('keys.table').focus();
+  await user.keyboard('{Control>}a{/Control}');
+  await user.click(await screen.findByTestId('keys.bulk.release'));
+  await screen.findByTestId('keys.bulk.copy');
+  await user.click(screen.getByTestId('keys.bulk.dialog.confirm'));
+  await waitFor(() => expect(screen.queryByTestId('keys.bulk')).toBeNull());
+  bulk.keys = null;
+});
+
 it('puts the focus on Cancel when two jobs could run at once', async () => {
   host.handlers.key = () => keyDetail(keyRow());
   host.handlers.releasePreview = () => releasePreview(keyRow());

@@ -125,5 +125,6 @@ pub(super) fn unconfirmed_advice(saved: &SavedJob) -> String {
 }
 
 fn only_that_job(saved: &SavedJob) -> String {
-    format!("bring back only that job (`onceoverd replay` with `{} --again`)", text::selection(saved))
+    let flags = text::selection(saved);
+    format!("bring back only that job: on the Removed tab, or with `onceoverd replay` and `{flags} --again`")
 }

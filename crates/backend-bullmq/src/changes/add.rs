@@ -114,10 +114,10 @@ pub async fn prepare(servers: &Servers, base: &AddRequest, edits: &AddEdits) -> 
     } else {
         conn.current_headroom().await?
     };
-    headroom.check_write("the job", bytes as u64)?;
     if headroom == Headroom::Free(0) && servers.info.eviction_policy.is_none() {
         return Err(script::out_of_memory(&conn));
     }
+    headroom.check_write("the job", bytes as u64)?;
     Ok(request)
 }
 

@@ -90,5 +90,5 @@ pub fn check(conn: &Connection, response: Value) -> Result<Value, Error> {
 
 pub fn out_of_memory(conn: &Connection) -> Error {
     let advice = "Free some with `onceoverd clean`, which works on a full server, or raise maxmemory.";
-    Error::new(ErrorKind::TooLarge, format!("{} is out of memory. {advice}", conn.address))
+    Error::new(ErrorKind::Forbidden, format!("{} is out of memory. {advice}", conn.address))
 }
