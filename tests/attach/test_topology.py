@@ -192,6 +192,7 @@ def test_failover(stack):
         new.reconnect()
         same(("role:master" in new("INFO", "replication"), new("EXISTS", "bull:orders:de:first")), (True, 0))
         assert undo_warns()
+        contains(mcp.call("replay_add", queue="removed", removed="saved")[1], "Nothing was changed.", "failover")
         watcher.stop()
         contains(mcp.call("list_keys")[1], "second")
         contains(mcp.call("release_key", queue="orders", key="second", owner="1")[1], "No Sentinel")

@@ -63,7 +63,15 @@ def test_release_names_a_deferred_add(t):
     prompt.finish()
     if isinstance(t.server, Onceover):
         contains(local(t).rpc("releasePreview", queue="q", key="user:2")["text"], "A deferred add remains")
-        same((ask(t, "release", "user:2", "--drop-deferred").confirm()[0], t.server.owner("q", "user:2")), (3, job))
+
+
+@pytest.mark.parametrize("server", [ONCEOVER])
+def test_a_release_does_not_offer_to_discard_what_the_owner_stores(t):
+    job = add_deferred(t)
+    prompt = ask(t, "release", "user:2", "--drop-deferred")
+    contains(prompt.preview, "cannot discard")
+    assert "will be" not in prompt.preview
+    same((prompt.finish()[0], t.server.owner("q", "user:2")), (3, job))
 
 
 @pytest.mark.parametrize("server", BULLMQ)

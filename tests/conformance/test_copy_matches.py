@@ -182,6 +182,25 @@ def test_a_release_without_scripts_does_not_read_a_payload_that_has_grown(t):
     assert 0 < sum(responses) < size
 
 
+@on("bullmq")
+@pytest.mark.parametrize("is_applied", [False, True], ids=["request lost", "response lost"])
+def test_an_unconfirmed_deferred_add_comes_back_only_on_request(t, is_applied):
+    def disconnect(chunk):
+        if not t.server.redis("EXISTS", "bull:q:dn:k") if is_applied else b"-- Releases" in chunk:
+            t.proxy.on_request = t.proxy.on_response = None
+            raise Disconnect
+
+    owner = t.server.add_in_state("q", "active", **DEFERRING)
+    t.server.add("q", {"v": "deferred"}, **DEFERRING)
+    setattr(t.proxy, "on_response" if is_applied else "on_request", disconnect)
+    output = run(*in_queue(t, "release", "k", "--drop-deferred", "--yes"), code=1).stderr
+    t.server.complete("q", owner)
+    if not is_applied:
+        t.server.complete("q", t.server.take("q"))
+    assert undo(output, code=3) == []
+    assert len(undo(output.rstrip() + " --removed deferred:k --again")) == 1
+
+
 def kill_removal(t, job, is_applied):
     def kill(chunk):
         if t.server.state("q", job) is None if is_applied else has_copy(chunk):

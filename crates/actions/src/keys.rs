@@ -140,6 +140,16 @@ pub async fn check_release(backend: &Guarded, keys: &[Key]) -> Result<(), Error>
     Ok(())
 }
 
+/// Refuses to discard a deferred add that is part of its key's owner.
+pub fn check_discard(backend: &Guarded, key: &Key, deferred: DeferredAdd) -> Result<(), ActionError> {
+    if !key.has_deferred_add || !deferred.is_discarded(key) || backend.system().is_on_redis() {
+        return Ok(());
+    }
+    let message = "Nothing was changed. In a bunqueue queue, a deferred add is stored with the key's owner, so a release cannot discard \
+        it. Remove the owner instead. If the owner is active, pause the queue, wait for it to finish, and remove the new job.";
+    Err(ActionError::Refused(message.to_owned()))
+}
+
 /// The release of keys as they were read, in one plan for each way to treat a deferred add.
 pub struct ReleasePlan(Vec<Plan<ReleaseKeys>>);
 

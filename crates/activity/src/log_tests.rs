@@ -56,6 +56,20 @@ fn a_change_is_unconfirmed_until_it_finishes() {
 }
 
 #[test]
+fn an_entry_states_its_count_once() {
+    let folder = Folder::new();
+    let log = folder.open();
+    for (result, detail) in [
+        ("Removed 3 jobs. 1 was skipped.", Some("1 was skipped.")),
+        ("Removed 3 jobs.", None),
+        ("Removed 3 jobs and 1 schedule.", Some("Removed 3 jobs and 1 schedule.")),
+    ] {
+        record(&log, Change::many(crate::Verb::REMOVE, "job"), Ending::of_items(3, true, false).because(result));
+        assert_eq!(log.entries().unwrap()[0].detail.as_deref(), detail);
+    }
+}
+
+#[test]
 fn a_message_about_a_payload_is_not_recorded() {
     let folder = Folder::new();
     record(&folder.open(), Change::add("mail"), Ending::new(Outcome::Failed).because("Unexpected hunter2."));

@@ -106,7 +106,7 @@ impl Recording {
         let detail = match outcome {
             Outcome::Done | Outcome::ReadOnly => None,
             _ if may_quote => (outcome == Outcome::Failed).then(|| REJECTED.to_owned()),
-            _ => detail.as_deref().map(limit),
+            _ => detail.as_deref().and_then(|detail| without_count(detail, &summary)).map(limit),
         };
         let receipt = self.archive.as_deref().map(Archive::receipt).unwrap_or_default();
         let sentences: Vec<String> = detail.into_iter().chain(unsaved_jobs(&receipt).as_deref().map(limit)).collect();
@@ -132,6 +132,17 @@ impl Recording {
         };
         self.log.write(entry, Arc::clone(&self.seq));
     }
+}
+
+/// Removes a first sentence such as "Removed 3 jobs." from a result if the summary has that count. Returns `None` if nothing remains.
+fn without_count<'a>(result: &'a str, summary: &str) -> Option<&'a str> {
+    let (first, rest) = result.split_once(". ").unwrap_or((result, ""));
+    let is_repeated = match first.split(' ').collect::<Vec<_>>()[..] {
+        [verb, count, _noun] => summary.starts_with(&format!("{verb} {count} ")),
+        _ => false,
+    };
+    let text = if is_repeated { rest } else { result };
+    (!text.is_empty()).then_some(text)
 }
 
 /// Names the deleted jobs that should have had a copy. This entry may be their only trace.

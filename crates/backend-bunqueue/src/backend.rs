@@ -24,8 +24,6 @@ const NO_ADD_LOG: &str =
     "bunqueue has no add log. It reports decisions only to live subscribers, and never reports extended TTLs.";
 const CLEANS_ALL_STATES: &str = "bunqueue cleans waiting, prioritized and delayed jobs only all together. Use `onceoverd remove \
     ADDRESS --queue QUEUE --state STATE --all` instead.";
-const DEFERRED_ADD_STAYS: &str =
-    "An Onceover broker stores a deferred add with its job, so a release cannot discard it. Remove the job instead.";
 
 /// A connection to a bunqueue server or a remote Onceover server.
 pub struct BrokerBackend {
@@ -49,15 +47,11 @@ impl BrokerBackend {
     }
 
     /// Releases keys one by one, and appends their outcomes until a request fails.
-    async fn release_each(&self, keys: &[Key], drop_deferred: bool, outcomes: &mut Vec<Outcome>) -> Result<(), Error> {
+    async fn release_each(&self, keys: &[Key], outcomes: &mut Vec<Outcome>) -> Result<(), Error> {
         match self.client.kind() {
             ServerKind::Onceover => {
                 let checkpoint = self.client.connection().checkpoint();
                 for (key, current) in keys.iter().zip(self.refresh_keys(keys).await?) {
-                    if drop_deferred && key.has_deferred_add {
-                        outcomes.push(Outcome::Refused(DEFERRED_ADD_STAYS.to_owned()));
-                        continue;
-                    }
                     outcomes.push(match self.client.release(key, current, checkpoint).await {
                         Err(error) if error == checked::outdated() => {
                             checked::retry(|| self.check_and_release(key)).await?
@@ -313,9 +307,9 @@ impl Writer for BrokerBackend {
         self.client.check_intent(queue, intent).await
     }
 
-    async fn release(&self, keys: &[Key], drop_deferred: bool) -> Result<Vec<Outcome>, Error> {
+    async fn release(&self, keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>, Error> {
         let mut outcomes = Vec::with_capacity(keys.len());
-        let result = self.release_each(keys, drop_deferred, &mut outcomes).await;
+        let result = self.release_each(keys, &mut outcomes).await;
         Outcome::complete(outcomes, keys.len(), result)
     }
 

@@ -61,6 +61,11 @@ impl StopFlag {
     pub fn set(&self) {
         self.0.store(true, Ordering::SeqCst);
     }
+
+    /// Runs a change that this flag interrupts.
+    pub fn scope<F: Future>(&self, change: F) -> impl Future<Output = F::Output> + use<F> {
+        STOP.scope(self.clone(), change)
+    }
 }
 
 /// Runs a change in its own task. Dropping the returned future, as the HTTP server does for a closed tab, only sets `stop`.
@@ -70,7 +75,7 @@ pub async fn detached<T: Send + 'static>(
 ) -> Result<T> {
     let _caller = StopOnDrop(stop.clone());
     let running = RunningChange::start();
-    let task = tokio::spawn(STOP.scope(stop, async move {
+    let task = tokio::spawn(stop.scope(async move {
         let _running = running;
         change.await
     }));

@@ -134,7 +134,7 @@ impl Recorder {
         self.recording.resolve_queue(|_| Some(queue.short()));
     }
 
-    /// Sets the reason for [`Completion::Skipped`]. It must not quote a payload.
+    /// Sets the reason for [`Completion::Skipped`] or [`Completion::Refused`]. It must not quote a payload.
     pub fn explain_refusal(&self, reason: &str) {
         self.refusal.get_or_init(|| reason.to_owned());
     }
@@ -168,6 +168,7 @@ impl Recorder {
             // The entry counts them instead.
             Completion::Skipped if refusal == CHANGED && tally.skipped > 1 => None,
             Completion::Skipped => Some(Error::new(ErrorKind::Forbidden, refusal)),
+            Completion::Refused(_) if self.refusal.get().is_some() => Some(Error::new(ErrorKind::Forbidden, refusal)),
             Completion::Refused(message) => Some(Error::new(ErrorKind::Other, message)),
             Completion::Error(error) => Some(error),
         };

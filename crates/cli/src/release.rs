@@ -35,13 +35,18 @@ pub async fn release(
     }
     note(format!("{} in {} on {}", visible(&args.key), visible(&key.queue.to_string()), backend.title()));
     actions::check_release(backend, std::slice::from_ref(&key)).await?;
-    let plan = actions::plan_release(backend, std::slice::from_ref(&key), deferred);
-    note(actions::preview(&key, deferred));
-    crate::saved::print_forecast(backend, &plan).await;
-    if !args.yes && !is_confirmed("Release the key?") {
-        return Ok(FAILURE);
+    let mut result = actions::check_discard(backend, &key, deferred);
+    if let Err(refusal) = &result {
+        recorder.inspect(|recorder| recorder.explain_refusal(&refusal.to_string()));
+    } else {
+        let plan = actions::plan_release(backend, std::slice::from_ref(&key), deferred);
+        note(actions::preview(&key, deferred));
+        crate::saved::print_forecast(backend, &plan).await;
+        if !args.yes && !is_confirmed("Release the key?") {
+            return Ok(FAILURE);
+        }
+        result = actions::release(backend, plan).await.into_result("key");
     }
-    let result = actions::release(backend, plan).await.into_result("key");
     if matches!(result, Ok(()) | Err(ActionError::Refused(_))) {
         let (queue, owner) = (&key.queue, key.owner.as_ref().map(|owner| &owner.id));
         let row = queue.in_json(json!({ "key": key.key, "owner": owner, "released": result.is_ok() }));

@@ -120,12 +120,7 @@ pub async fn bring_back(
         terminal::warn(&warning);
     }
     if plan.total() == 0 {
-        let reason = if plan.already_back > 0 && plan.left_out() == 0 {
-            "The jobs had already come back.".to_owned()
-        } else {
-            plan.summary()
-        };
-        recorder.inspect(|recorder| recorder.explain_refusal(&reason));
+        recorder.inspect(|recorder| recorder.explain_refusal(&plan.refusal()));
         if plan.already_back + plan.left_out() == 0
             && let Some(id) = &args.id
             && let Ok((named, _)) = server.for_change(queue).await
@@ -140,6 +135,7 @@ pub async fn bring_back(
         return Ok(CHANGED);
     }
     if args.yes && plan.is_unverified && !args.same_server {
+        recorder.inspect(|recorder| recorder.explain_refusal(text::UNVERIFIED));
         note("Nothing was added. If this is the right server, pass --same-server, or confirm without --yes.");
         return Ok(CHANGED);
     }
@@ -219,10 +215,12 @@ pub fn erase(
         note("The broker's add log keeps its own records. To erase those, use Clear log in its UI.");
     }
     if args.yes && is_unverified && !args.same_server {
+        recorder.inspect(|recorder| recorder.explain_refusal(text::UNVERIFIED));
         note("Nothing was erased. If this is the right server, pass --same-server, or confirm without --yes.");
         return Ok(CHANGED);
     }
     if args.yes && is_ambiguous {
+        recorder.inspect(|recorder| recorder.explain_refusal("Several changes removed a job with this ID."));
         note("Nothing was erased. Select one copy with --change ID, or confirm all of them without --yes.");
         return Ok(CHANGED);
     }
@@ -238,7 +236,11 @@ pub fn erase(
     let erased = archive.erase(&selection).map_err(storage)?;
     print_result(args.json, &json!({ "erased": erased }));
     note(format!("Erased {}.", plural(erased, "saved job")));
-    Ok(if is_named && erased == 0 { CHANGED } else { 0 })
+    if is_named && erased == 0 {
+        recorder.inspect(|recorder| recorder.explain_refusal("No saved job matched."));
+        return Ok(CHANGED);
+    }
+    Ok(0)
 }
 
 pub async fn replay_locally(

@@ -54,6 +54,8 @@ pub struct BringBack {
     pub removed_at: Option<i64>,
     /// Whether the copies may come from another server.
     pub is_unverified: bool,
+    /// The first reason why a job may not have been removed, and may have run instead.
+    pub doubt: Option<&'static str>,
     /// The skipped jobs that are known to have come back.
     pub already_back: u64,
     repeats: bool,
@@ -274,10 +276,15 @@ impl BringBack {
         if let Some(Presence::Unknown(cause)) = presence {
             self.warnings.add("unread", saved, format!("Cannot check whether the server already has the job. {cause}"));
         }
+        if !saved.is_confirmed {
+            self.doubt.get_or_insert(text::UNCONFIRMED);
+        }
         if !saved.is_verified {
             self.is_unverified = true;
+            self.doubt.get_or_insert(text::UNVERIFIED);
             self.warnings.add(text::UNVERIFIED, saved, format!("{} {MAY_BE_ROLLED_BACK}", text::UNVERIFIED));
         } else if saved.has_new_node {
+            self.doubt.get_or_insert(NEW_NODE);
             self.warnings.add(NEW_NODE, saved, format!("{NEW_NODE} {MAY_BE_ROLLED_BACK}"));
         }
     }
@@ -348,6 +355,14 @@ impl BringBack {
             (Some(prediction), 1) => format!("{prediction} {RESTORED}"),
             (_, jobs) => format!("{} will be added again. {RESTORED}", plural(jobs, "job")),
         }
+    }
+
+    /// Says why a plan is empty, for the activity log, which must not quote the reasons of skipped jobs.
+    pub fn refusal(&self) -> String {
+        if self.already_back > 0 && self.left_out() == 0 {
+            return "The jobs had already come back.".to_owned();
+        }
+        self.summary()
     }
 
     /// Counts the skipped jobs, except those that are known to be back already.

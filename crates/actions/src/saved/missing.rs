@@ -11,7 +11,7 @@ const NO_JOB: &str = "No saved jobs were found. Check the address, the queue and
     if its copy was erased or has expired after 7 days. If the server has a new address, find the change with `onceoverd activity`, \
     and select it with `--change ID`.";
 const NO_CHANGE: &str = "The change has no saved copies. If its ID is correct and complete, they were erased or have expired after 7 \
-    days, or the change saved none. A copy is also erased if its removal was not confirmed, and the server still lists the job.";
+    days, or the change saved none. If a removal was not confirmed, its copy is also hidden while the server still has the job.";
 const OTHER_SERVER: &str = "The change's copies belong to another address or database. To find the address, run `onceoverd activity` \
     without one.";
 

@@ -12,6 +12,8 @@ const AMBIGUOUS: &str =
     "The server has a job with this ID and creation time, but another name or payload. It may be the same job, edited.";
 const UNCHECKED: &str =
     "The removal was not confirmed, and Onceover cannot check whether the server still has the job.";
+const MAY_BE_APPLIED: &str =
+    "Onceover has no confirmation of the removal, so this deferred add may have become a job instead.";
 
 #[derive(Clone, Copy, strum::IntoStaticStr)]
 enum Kind {
@@ -21,6 +23,8 @@ enum Kind {
     Ambiguous,
     /// The removal was not confirmed, and the lookup of the job has failed.
     Unchecked,
+    /// The removal of a deferred add was not confirmed. Its absence proves nothing, because its job would have another ID.
+    Deferred,
     /// See [`Presence::BroughtBack`]. Also if a broker's add log shows that the new job has completed.
     BroughtBack,
     /// See [`Presence::RemovedAgain`].
@@ -59,6 +63,9 @@ impl Repetition {
             (Some(Presence::Unknown(cause)), None) if !saved.is_confirmed => {
                 (Kind::Unchecked, format!("{UNCHECKED} {}.", cause.trim_end_matches('.')))
             }
+            (_, None) if saved.copy.is_deferred_add && !saved.is_confirmed => {
+                (Kind::Deferred, MAY_BE_APPLIED.to_owned())
+            }
             (_, None) => return None,
             (Some(Presence::BroughtBack), Some(reason)) => (Kind::BroughtBack, reason),
             (Some(Presence::RemovedAgain { id, change, back_as }), Some(mut reason)) => {
@@ -86,14 +93,16 @@ impl Repetition {
         match self.kind {
             // The later copy would not show that its work has come back.
             Kind::RemovedAgain | Kind::BackAgain => false,
-            Kind::Original | Kind::Unchecked | Kind::BroughtBack | Kind::Logged | Kind::Sent => is_single,
+            Kind::Original | Kind::Unchecked | Kind::Deferred | Kind::BroughtBack | Kind::Logged | Kind::Sent => {
+                is_single
+            }
             Kind::Ambiguous | Kind::Missing | Kind::Replayed => true,
         }
     }
 
     /// Returns whether the job is known to have come back.
     pub fn is_certain(&self) -> bool {
-        !matches!(self.kind, Kind::Ambiguous | Kind::Unchecked | Kind::Sent)
+        !matches!(self.kind, Kind::Ambiguous | Kind::Unchecked | Kind::Deferred | Kind::Sent)
     }
 
     /// Explains why the job is skipped. `is_single` is false if the user has selected a whole change.
@@ -101,6 +110,7 @@ impl Repetition {
         let advice = match self.kind {
             Kind::Sent => &unconfirmed_advice(saved),
             Kind::Unchecked => &format!("Try again later. To add it without that check, {}.", only_that_job(saved)),
+            Kind::Deferred => &format!("If no later job has had its key and payload, {}.", only_that_job(saved)),
             Kind::Ambiguous => "If it is a different job, use `onceoverd replay` with `--again`.",
             Kind::Missing => {
                 "No job has that ID and payload now, so it may have run. If the server has lost it in a failover or restart \

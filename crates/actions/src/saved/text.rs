@@ -13,7 +13,7 @@ use onceover_views::text::words::{code, count, duration, plural};
 
 pub const UNVERIFIED: &str = "Cannot confirm that the copy comes from this server. The server may have restarted, or its address may now lead to another one.";
 pub const UNCONFIRMED: &str =
-    "The server did not confirm the removal, so a worker may have run or edited the job instead.";
+    "Onceover has no confirmation of the removal, so a worker may have run or edited the job instead.";
 /// The released keys that a list of activity entries describes.
 const SHOWN_KEYS_MAX: usize = 3;
 

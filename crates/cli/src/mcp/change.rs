@@ -5,6 +5,7 @@ use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::mcp::McpServer;
 use crate::mcp::guard::{Guard, with_warnings};
 use crate::mcp::response::{self, Response, error_message};
+use crate::mcp::saved::with_flag_note;
 use crate::removed::SAVED_COPY;
 use onceover_actions::jobs::{self, CompletedJobs};
 use onceover_actions::keys::{self, DeferredAdd};
@@ -105,7 +106,7 @@ impl McpServer {
 
     #[tool(
         title = "Send a job's add again",
-        description = "Sends a job's add or an entry of the add log again, optionally with a different payload. Deduplication applies as it does to any other add.",
+        description = "Sends a job's add or an entry of the add log again, optionally with a different payload, or brings back removed jobs. Deduplication applies as it does to any other add.",
         annotations(destructive_hint = true)
     )]
     async fn replay_add(&self, Parameters(args): Parameters<ReplayArgs>) -> Response {
@@ -126,7 +127,7 @@ impl McpServer {
             again: args.again,
             ..SavedOptions::default()
         };
-        self.bring_back(options, &args.guard).await
+        self.bring_back(options, &args.guard).await.map(with_flag_note).map_err(with_flag_note)
     }
 }
 
@@ -229,7 +230,8 @@ async fn change_job(
     if let Some(response) = args.guard.intercept(&summary, &target, &warnings).filter(|_| !plan.targets.is_empty()) {
         return response;
     }
-    jobs::apply(&named.backend, plan, |_| true, |_, _| {}).await.into_result("job").map_err(error_message)?;
+    let report = jobs::apply(&named.backend, plan, |_| true, |_, _| {}).await;
+    report.into_result("job").map_err(|error| server.with_receipt(error_message(error)))?;
     let mut response = server.with_receipt(with_warnings(success, &warnings));
     if change == JobChange::Remove {
         if server.archive.retention().is_none() && crate::removed::has_copy(&server.archive, &args.queue, &job.id) {

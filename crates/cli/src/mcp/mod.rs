@@ -20,6 +20,7 @@ use crate::recorder::{Completion, Recorder};
 use onceover_actions::saved::server_key;
 use onceover_activity::Source;
 use onceover_activity::saved::{Archive, SavedJobs};
+use onceover_backend::interrupt::StopFlag;
 use onceover_backend::saved::with_store;
 use onceover_backend::{Backend, Error, ErrorKind, interrupt};
 use onceover_broker::signals::{Signals, StopSignal};
@@ -33,6 +34,7 @@ use rmcp::model::{
 };
 use rmcp::service::RequestContext;
 use rmcp::{ErrorData, RoleServer, ServerHandler, ServiceExt, tool_handler};
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::Mutex;
@@ -161,7 +163,17 @@ impl Session {
         }
         let recorder = Arc::new(recorder);
         let server = McpServer { recorder: Some(Arc::clone(&recorder)), ..server };
-        let response = self.tools.call(ToolCallContext::new(&server, request, context)).await;
+        let stop = StopFlag::default();
+        let canceled = context.ct.clone();
+        let mut call = pin!(stop.scope(self.tools.call(ToolCallContext::new(&server, request, context))));
+        let response = tokio::select! {
+            biased;
+            () = canceled.cancelled() => {
+                stop.set();
+                call.await
+            }
+            response = &mut call => response,
+        };
         recorder.finish(match &response {
             // A preview can follow the first line, and the log must not contain its payload.
             Ok(CallToolResponse::Complete(result)) if result.is_error == Some(true) => Completion::Refused(

@@ -6,35 +6,58 @@ use crate::mcp::response::{Response, error_message, job_detail};
 use crate::{removed, saved};
 use onceover_actions::saved::{BringBack, text};
 use onceover_args::saved::{RemovedJob, SavedOptions};
+use onceover_backend::{Backend, Error};
 use serde_json::json;
 
 impl McpServer {
     pub(super) async fn bring_back(&self, options: SavedOptions, guard: &Guard) -> Response {
         let copies = removed::open(&self.backend, &self.archive, &options, self.recorder.as_deref())
             .await
-            .map_err(error_message)?;
-        let plan = BringBack::plan(&copies, options.again).await.map_err(error_message)?;
+            .map_err(|error| self.stopped_by(error))?;
+        let plan = BringBack::plan(&copies, options.again).await.map_err(|error| self.stopped_by(error))?;
         let warnings = plan.warnings();
         if plan.total() == 0 {
+            self.explain_refusal(&plan.refusal());
             return Err(with_warnings(&plan.summary(), &warnings));
         }
         if let Some(response) = guard.intercept(&saved::preview(&plan), &plan.version(), &warnings) {
             return response;
         }
-        if (plan.is_unverified || options.again) && !guard.has_plan() {
-            let risk = if plan.is_unverified { text::UNVERIFIED } else { "With again, a job's work may run twice." };
+        if let Some(risk) = plan.doubt.or(options.again.then_some("With again, a job's work may run twice."))
+            && !guard.has_plan()
+        {
+            self.explain_refusal(risk);
             return Err(format!("Nothing was changed. {risk} To go ahead, call the tool with preview first."));
         }
         let sent = plan.apply(&copies, &|_, _| {}).await;
         self.recorder.as_deref().inspect(|recorder| recorder.record_bring_back(&sent));
-        match &sent.error {
-            Some(error) => Err(self.with_receipt(format!("{} {error}", sent.message()))),
-            None if sent.added == 0 || sent.is_partial => Err(self.with_receipt(sent.message())),
-            None => Ok(self.with_receipt(with_warnings(&sent.message(), &warnings))),
+        let message = match &sent.error {
+            Some(error) => format!("{} {error}", sent.message()),
+            None => sent.message(),
+        };
+        let text = self.with_receipt(with_warnings(&message, &warnings));
+        if sent.error.is_some() || sent.omitted() > 0 || sent.is_partial { Err(text) } else { Ok(text) }
+    }
+
+    fn explain_refusal(&self, reason: &str) {
+        self.recorder.as_deref().inspect(|recorder| recorder.explain_refusal(reason));
+    }
+
+    /// Returns the message of an error that has prevented a change, and logs it if that is safe.
+    fn stopped_by(&self, error: Error) -> String {
+        if !error.may_quote_input() {
+            self.explain_refusal(&error.message);
         }
+        error_message(error)
+    }
+
+    /// Fails if the server is down or has changed. Reading copies needs no request, so it would not notice either.
+    pub(super) async fn check_server(&self) -> Result<(), String> {
+        self.backend.now().await.map(drop).map_err(error_message)
     }
 
     pub(super) async fn show_removed(&self, job: &RemovedJob) -> Response {
+        self.check_server().await?;
         let (jobs, notes) = removed::find(&self.backend, &self.archive, job).await.map_err(error_message)?;
         let Some(detail) = jobs.into_iter().next() else {
             return Err(removed::not_found(&self.archive, job).unwrap_or_else(error_message));
@@ -55,4 +78,13 @@ impl McpServer {
         }
         with_warnings(&response, text::receipt_warning(&self.archive.receipt()).as_slice())
     }
+}
+
+/// Explains the command line's flags if the advice in a response uses them.
+pub(super) fn with_flag_note(mut response: String) -> String {
+    if response.contains("--again`") || response.contains("--removed ID") {
+        response +=
+            "\nInstead of --change, --removed and --again, you can pass change, removed and again to replay_add.";
+    }
+    response
 }
