@@ -9,6 +9,7 @@ from attach.servers import Redis, Refused, keys, onceoverd
 from kit.assertions import contains, same, until
 from kit.broker import closed_port
 from kit.mcp import Mcp
+from kit.prompt import Prompt
 from kit.proxy import Proxy
 
 # These hash tags belong to the first, second and third of three shards.
@@ -117,7 +118,8 @@ def test_dead_seed(cluster):
     """an open connection survives the loss of the node that the address names"""
     seed, *others, replica = cluster.nodes
     add_stuck_key(seed, "{b}seed")
-    undo_warns = remove_job(others[0].url, "{c}removed")
+    undo_warns = remove_job(others[0].url, "{b}removed")
+    prompt = Prompt("replay", others[0].url, "--queue", "{b}removed", "--removed", "saved")
     with Mcp("mcp", seed.url) as mcp:
         contains(mcp.call("list_keys")[1], "{b}seed")
         replica("CLUSTER", "REPLICATE", seed("CLUSTER", "MYID"))
@@ -131,6 +133,7 @@ def test_dead_seed(cluster):
         text = mcp.call("list_keys")[1]
         same(("{b}seed" in text, "restarted or replaced" in text), (True, False))
     assert undo_warns()
+    contains(prompt.confirm()[2], "failover since the preview")
 
 
 def test_tunnel(stack):
@@ -178,8 +181,10 @@ def test_failover(stack):
     for key in ("first", "second"):
         add_stuck_key(old, key=key)
     until("the replica has the keys", lambda: new("EXISTS", "bull:orders:de:second"))
-    with Mcp("mcp", watcher.url, "--allow-changes") as mcp:
-        contains(mcp.call("list_keys")[1], "first")
+    prompt = Prompt("replay", watcher.url, "--queue", "removed", "--removed", "saved")
+    with Mcp("mcp", watcher.url, "--allow-changes") as mcp, Mcp("mcp", watcher.url, "--allow-changes") as idle_mcp:
+        for session in (mcp, idle_mcp):
+            contains(session.call("list_keys")[1], "first")
         until("the failover starts", lambda: is_accepted(watcher, "SENTINEL", "FAILOVER", "shop"))
         is_released, text = mcp.call("release_key", queue="orders", key="first", owner="1")
         # A change waits 10s for a failover. If this one takes longer, the change must be refused for that reason.
@@ -192,7 +197,9 @@ def test_failover(stack):
         new.reconnect()
         same(("role:master" in new("INFO", "replication"), new("EXISTS", "bull:orders:de:first")), (True, 0))
         assert undo_warns()
-        contains(mcp.call("replay_add", queue="removed", removed="saved")[1], "Nothing was changed.", "failover")
+        contains(idle_mcp.call("replay_add", queue="removed", removed="saved")[1], "failover", "preview")
+        contains(prompt.confirm()[2], "failover since the preview")
+        same(new("EXISTS", "bull:removed:saved"), 0)
         watcher.stop()
         contains(mcp.call("list_keys")[1], "second")
         contains(mcp.call("release_key", queue="orders", key="second", owner="1")[1], "No Sentinel")

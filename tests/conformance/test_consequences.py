@@ -57,7 +57,7 @@ def test_deferred_add(t):
 
 @pytest.mark.parametrize("server", [*BULLMQ, ONCEOVER])
 def test_release_names_a_deferred_add(t):
-    job = add_deferred(t)
+    add_deferred(t)
     prompt = ask(t, "release", "user:2")
     contains(prompt.preview, "A deferred add remains")
     prompt.finish()

@@ -197,8 +197,9 @@ def test_an_unconfirmed_deferred_add_comes_back_only_on_request(t, is_applied):
     t.server.complete("q", owner)
     if not is_applied:
         t.server.complete("q", t.server.take("q"))
-    assert undo(output, code=3) == []
-    assert len(undo(output.rstrip() + " --removed deferred:k --again")) == 1
+    refusal = run(*in_queue(t, "replay", "--change", output.split("--change ")[1].split()[0], "--yes"), code=3).stderr
+    advice = refusal.split("`onceoverd replay` and `")[1].split("`")[0]
+    contains(run(*in_queue(t, "replay", *advice.split(), "--yes")).stderr, "Brought back 1 job.")
 
 
 def kill_removal(t, job, is_applied):

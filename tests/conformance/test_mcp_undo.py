@@ -19,8 +19,8 @@ def send(mcp, **message):
     print(json.dumps({"jsonrpc": "2.0", **message}), file=mcp.process.stdin, flush=True)
 
 
-def start_undo(mcp, change):
-    send(mcp, id=99, method="tools/call", params={"name": "replay_add", "arguments": {"queue": "q", "change": change}})
+def start_undo(mcp, change, request=99):
+    send(mcp, id=request, method="tools/call", params={"name": "replay_add", "arguments": {"queue": "q", "change": change}})
 
 
 def call_with_plan(mcp, **arguments):
@@ -48,6 +48,18 @@ def test_a_canceled_undo_stops_and_can_be_continued(t):
         assert (last_entry()["outcome"], waiting(t)) == ("partial", [0])
         assert mcp.call("replay_add", queue="q", change=replay[-2])[0]
     assert waiting(t) == [0, 1, 2]
+
+
+@on("bullmq")
+def test_a_repeated_undo_waits_for_the_last_step_of_the_canceled_one(t):
+    _, replay = remove_all(t)
+    with Mcp("mcp", t.address, "--allow-changes") as mcp:
+        with in_flight(t, ADD_MARKERS, lambda: start_undo(mcp, replay[-2])):
+            send(mcp, method="notifications/cancelled", params={"requestId": 99})
+            start_undo(mcp, replay[-2], request=100)
+            mcp.request("ping")
+        result = json.loads(mcp.process.stdout.readline())["result"]
+    assert (result["isError"], waiting(t)) == (False, [0, 1, 2])
 
 
 @on("bullmq")

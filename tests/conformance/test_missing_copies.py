@@ -171,8 +171,8 @@ def test_the_advice_for_one_job_of_a_change_does_not_select_a_later_job(t, broke
     with contextlib.closing(sqlite3.connect(broker.activity_env["ONCEOVER_SAVED_JOBS"], isolation_level=None)) as database:
         database.execute("UPDATE jobs SET replays = 1 WHERE change = ?", changes[:1])
     refusal = run(*in_queue(t, "replay", "--change", changes[0], "--yes"), code=3).stderr
-    advice = refusal.split("`onceoverd replay` with `")[1].split("`")[0]
-    run(*in_queue(t, "replay", *advice.replace("ID", "u").split(), "--yes"))
+    advice = refusal.split("`onceoverd replay` and `")[1].split("`")[0]
+    run(*in_queue(t, "replay", *advice.split(), "--yes"))
     assert t.server.data("q", "u") == {"v": "older"}
     contains(run(*in_queue(t, "replay", "--removed", "u", "--yes"), code=3).stderr, "The newest copy is selected", changes[0])
 

@@ -158,7 +158,7 @@ def test_a_killed_removal_lists_exactly_the_deleted_jobs(t):
     [entry] = rows("activity")
     run(*remove, "--yes")
     assert sorted(row["id"] for row in copies(t.address)) == sorted(jobs)
-    contains(run(*in_queue(t, "replay", "--change", entry["change"], "--yes")).stderr, "did not confirm", "Brought back 12 jobs")
+    contains(run(*in_queue(t, "replay", "--change", entry["change"], "--yes")).stderr, "no confirmation", "Brought back 12 jobs")
 
 
 @on("bullmq")

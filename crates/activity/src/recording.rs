@@ -96,6 +96,9 @@ impl Recording {
             (Some((job, Decision::Created | Decision::Replaced)), _) => {
                 format!("{summary}, which created job {}", quoted(job))
             }
+            (Some((job, Decision::Deferred | Decision::DeferredUpdated)), _) => {
+                format!("{summary}, deferred until job {} finishes", quoted(job))
+            }
             (Some((job, _)), _) => format!("{summary}, a duplicate of job {}", quoted(job)),
             (None, _) => summary,
         };

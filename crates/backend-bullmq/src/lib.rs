@@ -333,6 +333,10 @@ impl Writer for BullMq {
         changes::intent::check(&self.servers, queue, intent).await
     }
 
+    async fn reach_primary(&self, queue: &QueueName) -> Result<Vec<String>, Error> {
+        self.servers.reach_primary(&queue.into()).await
+    }
+
     async fn release(&self, keys: &[Key], with_deferred: bool) -> Result<Vec<Outcome>, Error> {
         release::release(&self.servers, keys, with_deferred).await
     }

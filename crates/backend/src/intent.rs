@@ -29,6 +29,11 @@ impl Guarded {
         })
     }
 
+    /// See [`Writer::reach_primary`](crate::Writer::reach_primary).
+    pub fn reach_primary<'a>(&'a self, queue: &'a QueueName) -> BoxFuture<'a, Result<Vec<String>>> {
+        Box::pin(self.read(self.backend.reach_primary(queue)))
+    }
+
     /// Calls [`Guarded::check_intent`] once for each queue and state.
     pub(crate) async fn check_job_change(&self, change: JobChange, jobs: Vec<&Job>) -> Result<()> {
         let mut checked = HashSet::new();

@@ -1,6 +1,7 @@
 //! `onceoverd retry`, `promote` and `remove`: changes one job or many.
 
 use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt, note_unsupported_filter, shown_error};
+use crate::recorder::Recorder;
 use crate::search::{JobMatcher, Matches};
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, scan_progress};
 use onceover_actions::exact_copies::ExactCopies;
@@ -26,16 +27,25 @@ const SAMPLE_BYTES_MAX: usize = 60;
 const SKIPPED_JOBS_MAX: usize = 20;
 
 /// Applies a change to one job, or to every job of a queue that matches the options.
-pub async fn change(backend: &Guarded, address: &ServerUrl, args: &ChangeOptions) -> Result<u8, Error> {
+pub async fn change(
+    backend: &Guarded,
+    address: &ServerUrl,
+    args: &ChangeOptions,
+    recorder: Option<&Recorder>,
+) -> Result<u8, Error> {
     let mut copies = None;
     let (jobs, matches) = match (&args.id, &args.copies_of) {
-        (Some(id), _) => (find_one(backend, args, id).await?, HashMap::new()),
+        (Some(id), _) => match find_one(backend, args, id).await {
+            Ok(job) => (vec![job], HashMap::new()),
+            Err(error) => return refused(error, recorder),
+        },
         (None, Some(name)) => {
             (copies.insert(find_copies(backend, &args.queue, name).await?).to_remove(), HashMap::new())
         }
         (None, None) => find_all(backend, args).await?,
     };
     if jobs.is_empty() {
+        recorder.inspect(|recorder| recorder.explain_refusal("No job matched."));
         return Ok(CHANGED);
     }
     let found = jobs.len();
@@ -131,6 +141,14 @@ pub fn exit_code(error: ActionError) -> Result<u8, Error> {
     Ok(code)
 }
 
+/// Works like [`exit_code`], and gives the activity log the reason for a refusal.
+pub fn refused(error: ActionError, recorder: Option<&Recorder>) -> Result<u8, Error> {
+    if let (ActionError::Refused(reason), Some(recorder)) = (&error, recorder) {
+        recorder.explain_refusal(reason);
+    }
+    exit_code(error)
+}
+
 fn preview(backend: &dyn Backend, args: &ChangeOptions, plan: &ChangeJobs, matches: &HashMap<String, Matches>) {
     let jobs: Vec<&Job> =
         plan.targets.iter().map(|target| &target.job).chain(plan.skipped.iter().map(|(job, _)| job)).collect();
@@ -205,27 +223,20 @@ fn state_names(args: &ChangeOptions) -> String {
     join_list(args.states.iter().map(|state| state.as_str().to_owned()), "or")
 }
 
-/// Returns the job if it exists and is in a selected state. Otherwise prints why not.
-async fn find_one(backend: &dyn Backend, args: &ChangeOptions, id: &str) -> Result<Vec<Job>, Error> {
+/// Returns the job if it exists and is in a selected state.
+async fn find_one(backend: &dyn Backend, args: &ChangeOptions, id: &str) -> Result<Job, ActionError> {
     let job = match backend.job(&args.queue, id).await {
         Ok(detail) => detail.map(|detail| detail.job),
-        Err(error) => return Err(queue_name::with_suggestion(backend, &args.queue, error).await),
+        Err(error) => return Err(ActionError::Backend(queue_name::with_suggestion(backend, &args.queue, error).await)),
     };
-    match job {
-        Some(job) if args.states.is_empty() || args.states.contains(&job.state) => return Ok(vec![job]),
-        Some(job) => {
-            let can_retry = args.change == JobChange::Retry && job.state == JobState::Completed;
-            let hint = if can_retry { " To run it again, add --state completed." } else { "" };
-            note(format!(
-                "The state of job {} is {}, not {}.{hint}",
-                visible(id),
-                job.state.as_str(),
-                state_names(args)
-            ));
-        }
-        None => note(actions::not_found(backend, &args.queue, id).await),
+    let Some(job) = job else { return Err(ActionError::Refused(actions::not_found(backend, &args.queue, id).await)) };
+    if args.states.is_empty() || args.states.contains(&job.state) {
+        return Ok(job);
     }
-    Ok(Vec::new())
+    let can_retry = args.change == JobChange::Retry && job.state == JobState::Completed;
+    let hint = if can_retry { " To run it again, add --state completed." } else { "" };
+    let state = job.state.as_str();
+    Err(ActionError::Refused(format!("The state of job {} is {state}, not {}.{hint}", visible(id), state_names(args))))
 }
 
 /// Searches for exact copies. If there are none, prints that.

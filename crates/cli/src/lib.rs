@@ -154,7 +154,9 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<A
         Operation::Release(mut options) => {
             release::release(&select(&mut options.queue).await?, &address, &options, recorder).await
         }
-        Operation::Change(mut options) => change::change(&select(&mut options.queue).await?, &address, &options).await,
+        Operation::Change(mut options) => {
+            change::change(&select(&mut options.queue).await?, &address, &options, recorder).await
+        }
         Operation::Recover(mut options) => recover::recover(&select(&mut options.queue).await?, &options).await,
         Operation::Replay(mut options) => {
             add::replay(&select(&mut options.queue).await?, &address, archive, options).await

@@ -1,6 +1,6 @@
 //! `onceoverd release`: previews the release of a key, asks for confirmation, and applies it.
 
-use crate::change::exit_code;
+use crate::change::refused;
 use crate::recorder::Recorder;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result};
 use onceover_actions::keys::DeferredAdd;
@@ -21,12 +21,7 @@ pub async fn release(
     let found = actions::find(backend, address, &args.queue, &args.key, args.owner.as_deref()).await;
     let key = match found.and_then(|key| actions::require_state(key, args.state)) {
         Ok(key) => key,
-        Err(error) => {
-            if let (ActionError::Refused(reason), Some(recorder)) = (&error, recorder) {
-                recorder.explain_refusal(reason);
-            }
-            return exit_code(error);
-        }
+        Err(error) => return refused(error, recorder),
     };
     let deferred = if args.drop_deferred { DeferredAdd::Discard } else { DeferredAdd::Keep };
     if key.owner.is_none() && deferred == DeferredAdd::Keep {
@@ -36,9 +31,7 @@ pub async fn release(
     note(format!("{} in {} on {}", visible(&args.key), visible(&key.queue.to_string()), backend.title()));
     actions::check_release(backend, std::slice::from_ref(&key)).await?;
     let mut result = actions::check_discard(backend, &key, deferred);
-    if let Err(refusal) = &result {
-        recorder.inspect(|recorder| recorder.explain_refusal(&refusal.to_string()));
-    } else {
+    if result.is_ok() {
         let plan = actions::plan_release(backend, std::slice::from_ref(&key), deferred);
         note(actions::preview(&key, deferred));
         crate::saved::print_forecast(backend, &plan).await;
@@ -53,7 +46,7 @@ pub async fn release(
         print_result(args.json, &row);
     }
     if let Err(error) = result {
-        return exit_code(error);
+        return refused(error, recorder);
     }
     note("Released.");
     if let Some(owner) = &key.owner {

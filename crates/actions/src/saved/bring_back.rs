@@ -3,7 +3,7 @@
 use super::original_adds::OriginalAdds;
 use super::presence::{self, CountedJobs, Presence};
 use super::repetition::Repetition;
-use super::send::{Step, linked, send_batch};
+use super::send::{Step, check_failover, linked, send_batch};
 use super::{Copies, Progress, explain_missing, storage, text};
 use crate::adds::{self, AddReport, Warnings};
 use onceover_activity::saved::{SavedJob, Selection};
@@ -265,7 +265,7 @@ impl BringBack {
         let job = &saved.copy.job;
         let was_running = "The job was active, so its worker may have finished the work, or may still be running it.";
         let doubts = [
-            (!saved.is_confirmed, text::UNCONFIRMED),
+            (!saved.is_confirmed && !saved.copy.is_deferred_add, text::UNCONFIRMED),
             (!saved.is_confirmed && backend.system() == System::Bunqueue, MAY_BE_OLDER),
             (job.state == JobState::Active, was_running),
             (job.state == JobState::Failed, "A failed job comes back as a waiting job, and runs again."),
@@ -401,11 +401,12 @@ impl BringBack {
     ) -> BoxFuture<'a, Progress> {
         Box::pin(async move {
             let mut progress = Progress::new(self.total(), self.left_out());
+            progress.error = check_failover(copies, &self.queues).await.err();
             for steps in self.steps.chunks(BATCH_SIZE) {
-                progress.error = in_batch(send_batch(copies, steps, &mut progress, on_added)).await.err();
                 if progress.error.is_some() {
                     break;
                 }
+                progress.error = in_batch(send_batch(copies, steps, &mut progress, on_added)).await.err();
             }
             progress
         })

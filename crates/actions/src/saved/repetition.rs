@@ -110,7 +110,10 @@ impl Repetition {
         let advice = match self.kind {
             Kind::Sent => &unconfirmed_advice(saved),
             Kind::Unchecked => &format!("Try again later. To add it without that check, {}.", only_that_job(saved)),
-            Kind::Deferred => &format!("If no later job has had its key and payload, {}.", only_that_job(saved)),
+            Kind::Deferred => &format!(
+                "If no later job has had its key and payload, and no newer add has made it obsolete, {}.",
+                only_that_job(saved)
+            ),
             Kind::Ambiguous => "If it is a different job, use `onceoverd replay` with `--again`.",
             Kind::Missing => {
                 "No job has that ID and payload now, so it may have run. If the server has lost it in a failover or restart \
@@ -128,8 +131,9 @@ impl Repetition {
 
 /// Says what to do about a job whose add was sent, but not confirmed.
 pub(super) fn unconfirmed_advice(saved: &SavedJob) -> String {
+    let deferred = if saved.copy.job.key.is_some() { " Also check whether its key has a deferred add." } else { "" };
     format!(
-        "Search for its payload, because only a custom ID is kept. If it is not in the queue and has not run, {}.",
+        "Search for its payload, because only a custom ID is kept.{deferred} If it is not in the queue and has not run, {}.",
         only_that_job(saved)
     )
 }

@@ -5,8 +5,9 @@ use super::{Copies, Progress, storage};
 use crate::ActionError;
 use crate::adds::{self, AddReport};
 use onceover_backend::saved::{CopyStore, deferred_id};
-use onceover_backend::{AddEdits, AddRequest, Backend, Decision, Error, ErrorKind, Job, Result};
+use onceover_backend::{AddEdits, AddRequest, Backend, Decision, Error, ErrorKind, Job, QueueName, Result};
 use onceover_views::text::words::code;
+use std::collections::BTreeSet;
 
 /// One planned add.
 pub(super) struct Step {
@@ -27,6 +28,19 @@ pub(super) struct Step {
 /// Links a request to its original add, so that a recovery does not send that one too.
 pub(super) fn linked(request: AddRequest, seq: Option<u64>) -> AddRequest {
     AddRequest { seq, status: seq.map(|_| Box::default()), ..request }
+}
+
+/// Fails if a queue's adds would go to a node that the preview did not know, where a removed job may have returned and run.
+pub(super) async fn check_failover(copies: &Copies, queues: &BTreeSet<QueueName>) -> Result<()> {
+    for queue in queues {
+        let backend = copies.backend(queue)?;
+        let ids = backend.prepare_step(backend.reach_primary(&backend.queue_of_copy(queue))).await?;
+        if copies.archive.has_new_node(ids) {
+            let message = "Redis may have had a failover since the preview. Try again to get a new preview.";
+            return Err(Error::new(ErrorKind::Forbidden, message));
+        }
+    }
+    Ok(())
 }
 
 /// Sends one add at a time, so that a crash leaves at most one job whose add may have arrived.

@@ -9,6 +9,7 @@ use onceover_views::api::view::CopiesNote;
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::key::millis;
 use onceover_views::text::plan::joined;
+use onceover_views::text::shell;
 use onceover_views::text::words::{code, count, duration, plural};
 
 pub const UNVERIFIED: &str = "Cannot confirm that the copy comes from this server. The server may have restarted, or its address may now lead to another one.";
@@ -16,6 +17,7 @@ pub const UNCONFIRMED: &str =
     "Onceover has no confirmation of the removal, so a worker may have run or edited the job instead.";
 /// The released keys that a list of activity entries describes.
 const SHOWN_KEYS_MAX: usize = 3;
+const ADVISED_ID_BYTES_MAX: usize = 200;
 
 /// Says what a plan will save. Returns `None` if it deletes no job.
 pub async fn forecast(backend: &Guarded, plan: &dyn Deletions) -> Option<CopiesNote> {
@@ -91,7 +93,9 @@ fn listed_ids(ids: &[String], total: u64) -> String {
 
 /// Returns the flags that select one job of a copy's change. The job's ID alone would select a later job that has reused it.
 pub(super) fn selection(saved: &SavedJob) -> String {
-    format!("--change {} --removed ID", saved.change)
+    let id = &saved.copy.job.id;
+    let is_printable = id.len() <= ADVISED_ID_BYTES_MAX && !id.starts_with('-') && !id.contains('`');
+    format!("--change {} --removed {}", saved.change, shell::quote(if is_printable { id } else { "ID" }))
 }
 
 /// Names the changes if a selection has only a job's ID, and several have removed a job with that ID.

@@ -106,6 +106,11 @@ impl Archive {
         self.server.get_or_init(|| server);
     }
 
+    /// Returns whether `ids` has a node that the server did not report when it was named.
+    pub fn has_new_node(&self, ids: Vec<String>) -> bool {
+        self.server.get().is_some_and(|known| ServerKey { ids, ..known.clone() }.has_new_node(known))
+    }
+
     /// Records the user's word that a change was made on this server, although it had another address and identity then.
     /// Every selection must then name that change.
     pub fn assume_same_server(&self, change: &str) {

@@ -2,7 +2,7 @@
 //! cluster.
 
 use crate::transport::address::{Address, Settings};
-use crate::transport::connection::Connection;
+use crate::transport::connection::{Connection, Retry};
 use crate::transport::error::REDIS_MIN;
 use crate::transport::identify::{self, Identity, Mode};
 use crate::transport::keyspace::Keyspace;
@@ -103,6 +103,16 @@ impl Servers {
     /// Returns the server that holds a queue.
     pub async fn for_queue(&self, keyspace: &Keyspace) -> Result<Connection, Error> {
         self.for_key(&keyspace.key("meta")).await
+    }
+
+    /// See [`Writer::reach_primary`](onceover_backend::Writer::reach_primary).
+    pub async fn reach_primary(&self, keyspace: &Keyspace) -> Result<Vec<String>, Error> {
+        let Deployment::Managed(topology) = &self.deployment else { return Ok(Vec::new()) };
+        // This call reads a cluster's slots again, and the next one waits for a Sentinel's failover.
+        topology.primaries().await?;
+        let conn = topology.current(&self.for_queue(keyspace).await?, Retry::No).await?;
+        conn.query_one(redis::cmd("EXISTS").arg(keyspace.key("meta"))).await?;
+        Ok(self.pin.known_ids())
     }
 
     /// Returns the same connection, or looks up the queue's server again if it was lost.

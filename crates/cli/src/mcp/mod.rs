@@ -85,6 +85,8 @@ struct Session {
     server: Mutex<Option<McpServer>>,
     /// The permission to make changes was given for the first server only.
     has_server_changed: AtomicBool,
+    /// Held while a call brings jobs back, so that a repeated call waits for the last step of a canceled one.
+    undo_lock: Mutex<()>,
 }
 
 impl Session {
@@ -121,6 +123,17 @@ impl Session {
         Ok(McpServer { archive: Arc::clone(archive), ..server })
     }
 
+    /// Makes an open connection notice an outage, a restart or a failover. Copies are selected by the server's last known identity.
+    async fn check_server(&self) -> Result<(), Error> {
+        let Some(backend) = self.server.lock().await.as_ref().map(|server| Arc::clone(&server.backend)) else {
+            return Ok(());
+        };
+        match backend.now().await {
+            Err(error) if error.kind == ErrorKind::Unreachable => Err(error),
+            _ => Ok(()),
+        }
+    }
+
     /// Prepares the activity log's entry for a call, if it makes changes.
     async fn recorder(&self, request: &CallToolRequestParams, archive: &Arc<Archive>) -> Option<Recorder> {
         let tools = McpServer::change_tools();
@@ -139,7 +152,15 @@ impl Session {
         recorder: Option<Recorder>,
         archive: &Arc<Archive>,
     ) -> Result<CallToolResponse, ErrorData> {
-        let server = match self.connect_with(archive).await {
+        let uses_copies = request.arguments.as_ref().is_some_and(saved::uses_copies);
+        let _undo = if uses_copies && recorder.is_some() { Some(self.undo_lock.lock().await) } else { None };
+        let connected = async {
+            if uses_copies {
+                self.check_server().await?;
+            }
+            self.connect_with(archive).await
+        };
+        let server = match connected.await {
             Ok(server) => server,
             Err(error) => {
                 recorder.inspect(|recorder| recorder.finish(Completion::Error(error.clone())));
@@ -264,6 +285,7 @@ pub async fn serve(
         saved_jobs,
         server: Mutex::default(),
         has_server_changed: false.into(),
+        undo_lock: Mutex::default(),
     };
     let result = tokio::select! {
         biased;

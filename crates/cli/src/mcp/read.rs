@@ -199,9 +199,6 @@ impl McpServer {
             removed: args.removed || change.is_some(),
             ..JobsQuery::default()
         };
-        if query.removed {
-            self.check_server().await?;
-        }
         let text = SearchText { words: vec![args.words], filter: args.filter };
         let matcher = JobMatcher::new(&*self.backend, &text).await.map_err(error_message)?;
         let write = |job: &Job| match matcher.matches(job).describe() {

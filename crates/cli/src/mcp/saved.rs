@@ -6,7 +6,8 @@ use crate::mcp::response::{Response, error_message, job_detail};
 use crate::{removed, saved};
 use onceover_actions::saved::{BringBack, text};
 use onceover_args::saved::{RemovedJob, SavedOptions};
-use onceover_backend::{Backend, Error};
+use onceover_backend::Error;
+use rmcp::model::JsonObject;
 use serde_json::json;
 
 impl McpServer {
@@ -21,7 +22,7 @@ impl McpServer {
             return Err(with_warnings(&plan.summary(), &warnings));
         }
         if let Some(response) = guard.intercept(&saved::preview(&plan), &plan.version(), &warnings) {
-            return response;
+            return response.inspect_err(|_| self.explain_refusal("The call needs the plan of a current preview."));
         }
         if let Some(risk) = plan.doubt.or(options.again.then_some("With again, a job's work may run twice."))
             && !guard.has_plan()
@@ -51,13 +52,7 @@ impl McpServer {
         error_message(error)
     }
 
-    /// Fails if the server is down or has changed. Reading copies needs no request, so it would not notice either.
-    pub(super) async fn check_server(&self) -> Result<(), String> {
-        self.backend.now().await.map(drop).map_err(error_message)
-    }
-
     pub(super) async fn show_removed(&self, job: &RemovedJob) -> Response {
-        self.check_server().await?;
         let (jobs, notes) = removed::find(&self.backend, &self.archive, job).await.map_err(error_message)?;
         let Some(detail) = jobs.into_iter().next() else {
             return Err(removed::not_found(&self.archive, job).unwrap_or_else(error_message));
@@ -82,9 +77,14 @@ impl McpServer {
 
 /// Explains the command line's flags if the advice in a response uses them.
 pub(super) fn with_flag_note(mut response: String) -> String {
-    if response.contains("--again`") || response.contains("--removed ID") {
+    if response.contains("--again`") || response.contains("--removed ") {
         response +=
             "\nInstead of --change, --removed and --again, you can pass change, removed and again to replay_add.";
     }
     response
+}
+
+/// Returns whether a call with these arguments reads or brings back removed jobs.
+pub(super) fn uses_copies(arguments: &JsonObject) -> bool {
+    arguments.get("removed").is_some_and(|removed| *removed != false) || arguments.contains_key("change")
 }
