@@ -154,6 +154,10 @@ def test_the_activity_log_says_why_a_preview_has_refused_a_job(t):
     for args in (["remove", "missing"], ["retry", job], ["promote", "--all"]):
         output = run(*in_queue(t, *args, "--yes"), code=3).stderr
         contains(output + "No job matched.", last_entry()["detail"])
+    t.server.add("q")
+    t.server.take("q")
+    run(*in_queue(t, "remove", "--all", "--state=active", "--yes"), code=3)
+    contains(last_entry()["detail"], "Skipped 2. First reason: ")
 
 
 @on("bullmq", "bull")

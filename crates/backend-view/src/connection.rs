@@ -403,8 +403,8 @@ impl Connection {
     fn server_change_notice(&self) -> Option<String> {
         let is_current =
             |at: &Instant| at.elapsed() < NOTICE_TIME && self.backend.write_access() == WriteAccess::Denied;
-        let effects =
-            "Open confirmations were canceled, the connection was set to read-only, and everything was read again.";
+        let effects = "Open confirmations were canceled, the connection was set to read-only, and everything was read again. The \
+            activity log has the result of any change that had started.";
         self.replaced_at.filter(is_current).map(|_| format!("{} {effects}", onceover_backend::Error::server_changed()))
     }
 

@@ -167,6 +167,9 @@ impl Recorder {
             Completion::Normal => None,
             // The entry counts them instead.
             Completion::Skipped if refusal == CHANGED && tally.skipped > 1 => None,
+            Completion::Skipped if tally.skipped > 1 => {
+                Some(Error::new(ErrorKind::Forbidden, format!("Skipped {}. First reason: {refusal}", tally.skipped)))
+            }
             Completion::Skipped => Some(Error::new(ErrorKind::Forbidden, refusal)),
             Completion::Refused(_) if self.refusal.get().is_some() => Some(Error::new(ErrorKind::Forbidden, refusal)),
             Completion::Refused(message) => Some(Error::new(ErrorKind::Other, message)),
