@@ -6,6 +6,7 @@ import pytest
 
 from attach.deployments import Cluster, sentinel
 from attach.servers import Redis, Refused, keys, onceoverd
+from conformance.test_replace_races import ADD_MARKERS
 from kit.assertions import contains, same, until
 from kit.broker import closed_port
 from kit.mcp import Mcp
@@ -204,6 +205,29 @@ def test_failover(stack):
         contains(mcp.call("list_keys")[1], "second")
         contains(mcp.call("release_key", queue="orders", key="second", owner="1")[1], "No Sentinel")
         same(new("EXISTS", "bull:orders:de:second"), 1)
+
+
+def test_failover_during_an_undo(stack):
+    """an undo stops once it has reached a new primary, where the removed jobs may have returned"""
+    def fail_over(chunk):
+        if any(marker in chunk for marker in ADD_MARKERS):
+            proxy.on_request = None
+            until("the failover starts", lambda: is_accepted(watcher, "SENTINEL", "FAILOVER", "shop"))
+            until("the failover ends", lambda: "failover_in_progress" not in str(watcher("SENTINEL", "MASTER", "shop")))
+
+    old = stack.enter_context(Redis(repl_diskless_sync_delay=0))
+    new = stack.enter_context(Redis(replicaof=f"127.0.0.1 {old.port}"))
+    new.wait_for_sync()
+    watcher = stack.enter_context(sentinel(shop=old))
+    proxy = stack.enter_context(Proxy(watcher.port, announced=[old.port, new.port]))
+    queue = [f"127.0.0.1:{proxy.port}", "--queue", "q", "--yes"]
+    for _ in range(4):
+        same(onceoverd("add", *queue, "--data", "{}")[0], 0)
+    change = onceoverd("remove", *queue, "--all", "--state=waiting")[2].split()[-1]
+    proxy.on_request = fail_over
+    code, _, said = onceoverd("replay", *queue, "--change", change)
+    same((code, proxy.on_request), (1, None))
+    contains(said, "Stopped with")
 
 
 def test_disabled_commands():

@@ -70,6 +70,17 @@ fn an_entry_states_its_count_once() {
 }
 
 #[test]
+fn a_deferred_add_is_not_called_a_duplicate() {
+    let folder = Folder::new();
+    let log = folder.open();
+    for change in [Change::add("mail"), Change::replay(Some("mail"), "7")] {
+        let added = Some(("5".to_owned(), onceover_backend::Decision::Deferred));
+        record(&log, change, Ending { added, ..Ending::new(Outcome::Done) });
+        assert!(summaries(&log)[0].ends_with(", deferred until job `5` finishes"));
+    }
+}
+
+#[test]
 fn a_message_about_a_payload_is_not_recorded() {
     let folder = Folder::new();
     record(&folder.open(), Change::add("mail"), Ending::new(Outcome::Failed).because("Unexpected hunter2."));

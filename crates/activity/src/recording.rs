@@ -90,6 +90,9 @@ impl Recording {
             (Some((job, Decision::Created | Decision::Replaced)), Some(queue)) if change.target.is_none() => {
                 format!("Added job {} to {}", quoted(job), quoted(queue))
             }
+            (Some((job, Decision::Deferred | Decision::DeferredUpdated)), Some(queue)) if change.target.is_none() => {
+                format!("Sent an add to {}, deferred until job {} finishes", quoted(queue), quoted(job))
+            }
             (Some((job, _)), Some(queue)) if change.target.is_none() => {
                 format!("Sent an add to {}, a duplicate of job {}", quoted(queue), quoted(job))
             }

@@ -333,7 +333,7 @@ impl Writer for BullMq {
         changes::intent::check(&self.servers, queue, intent).await
     }
 
-    async fn reach_primary(&self, queue: &QueueName) -> Result<Vec<String>, Error> {
+    async fn reach_primary(&self, queue: &QueueName) -> Result<(), Error> {
         self.servers.reach_primary(&queue.into()).await
     }
 

@@ -30,7 +30,7 @@ impl Guarded {
     }
 
     /// See [`Writer::reach_primary`](crate::Writer::reach_primary).
-    pub fn reach_primary<'a>(&'a self, queue: &'a QueueName) -> BoxFuture<'a, Result<Vec<String>>> {
+    pub fn reach_primary<'a>(&'a self, queue: &'a QueueName) -> BoxFuture<'a, Result<()>> {
         Box::pin(self.read(self.backend.reach_primary(queue)))
     }
 

@@ -61,12 +61,13 @@ pub trait Writer: Backend {
         Ok(())
     }
 
-    /// Contacts the node that would now get a queue's changes, and returns the deployment's IDs. They are empty for a single server.
-    async fn reach_primary(&self, _queue: &QueueName) -> Result<Vec<String>> {
-        Ok(Vec::new())
+    /// Contacts the node that would now get a queue's changes, so that the server's IDs include that node.
+    async fn reach_primary(&self, _queue: &QueueName) -> Result<()> {
+        Ok(())
     }
 
-    /// Releases keys from their owners. `drop_deferred` also removes their deferred adds. [`Guarded`](crate::Guarded) rejects job IDs.
+    /// Releases keys from their owners. On Redis, `drop_deferred` also removes their deferred adds.
+    /// [`Guarded`](crate::Guarded) rejects job IDs.
     async fn release(&self, _keys: &[Key], _drop_deferred: bool) -> Result<Vec<Outcome>> {
         Err(self.capabilities().unsupported(Capability::Release))
     }

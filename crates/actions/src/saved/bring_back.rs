@@ -3,7 +3,7 @@
 use super::original_adds::OriginalAdds;
 use super::presence::{self, CountedJobs, Presence};
 use super::repetition::Repetition;
-use super::send::{Step, check_failover, linked, send_batch};
+use super::send::{Step, linked, reach_primaries, send_batch};
 use super::{Copies, Progress, explain_missing, storage, text};
 use crate::adds::{self, AddReport, Warnings};
 use onceover_activity::saved::{SavedJob, Selection};
@@ -401,7 +401,7 @@ impl BringBack {
     ) -> BoxFuture<'a, Progress> {
         Box::pin(async move {
             let mut progress = Progress::new(self.total(), self.left_out());
-            progress.error = check_failover(copies, &self.queues).await.err();
+            progress.error = reach_primaries(copies, &self.queues).await.err();
             for steps in self.steps.chunks(BATCH_SIZE) {
                 if progress.error.is_some() {
                     break;

@@ -30,15 +30,11 @@ pub(super) fn linked(request: AddRequest, seq: Option<u64>) -> AddRequest {
     AddRequest { seq, status: seq.map(|_| Box::default()), ..request }
 }
 
-/// Fails if a queue's adds would go to a node that the preview did not know, where a removed job may have returned and run.
-pub(super) async fn check_failover(copies: &Copies, queues: &BTreeSet<QueueName>) -> Result<()> {
+/// Makes the connection notice a failover before the first add. Its reads may still be going to the former primary.
+pub(super) async fn reach_primaries(copies: &Copies, queues: &BTreeSet<QueueName>) -> Result<()> {
     for queue in queues {
         let backend = copies.backend(queue)?;
-        let ids = backend.prepare_step(backend.reach_primary(&backend.queue_of_copy(queue))).await?;
-        if copies.archive.has_new_node(ids) {
-            let message = "Redis may have had a failover since the preview. Try again to get a new preview.";
-            return Err(Error::new(ErrorKind::Forbidden, message));
-        }
+        backend.prepare_step(backend.reach_primary(&backend.queue_of_copy(queue))).await?;
     }
     Ok(())
 }
@@ -87,6 +83,11 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
         || plan.prediction.loss_versions().iter().any(|loss| !step.losses.contains(loss))
     {
         return Err(refused("Another job took the key or ID after the preview."));
+    }
+    // Only the queues of a Redis connection have a prefix. On a new primary, the removed job may have returned and run.
+    if saved.copy.job.queue.prefix.is_some() && copies.archive.has_new_node(backend.server_ids()) {
+        let message = "Redis may have had a failover since the preview. Try again to get a new preview.";
+        return Err(Error::new(ErrorKind::Forbidden, message).into());
     }
     if step.is_outdated || !copies.archive.claim(step.number, step.replays).map_err(storage)? {
         return Err(refused("Another command or window has replayed the job or brought it back since the preview."));

@@ -106,13 +106,13 @@ impl Servers {
     }
 
     /// See [`Writer::reach_primary`](onceover_backend::Writer::reach_primary).
-    pub async fn reach_primary(&self, keyspace: &Keyspace) -> Result<Vec<String>, Error> {
-        let Deployment::Managed(topology) = &self.deployment else { return Ok(Vec::new()) };
+    pub async fn reach_primary(&self, keyspace: &Keyspace) -> Result<(), Error> {
+        let Deployment::Managed(topology) = &self.deployment else { return Ok(()) };
         // This call reads a cluster's slots again, and the next one waits for a Sentinel's failover.
         topology.primaries().await?;
         let conn = topology.current(&self.for_queue(keyspace).await?, Retry::No).await?;
         conn.query_one(redis::cmd("EXISTS").arg(keyspace.key("meta"))).await?;
-        Ok(self.pin.known_ids())
+        Ok(())
     }
 
     /// Returns the same connection, or looks up the queue's server again if it was lost.
