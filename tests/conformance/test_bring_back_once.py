@@ -128,7 +128,8 @@ def test_a_deferred_add_comes_back_instead_of_its_owner(broker, library):
     assert ["older payload" in single["warning"] for single in singles] == [True, False]
     preview = broker.rpc({"type": "bringBackPreview", "id": change})
     contains(preview["warning"], "A later deferred add", "older payload")
-    assert broker.rpc({"type": "bringBack", "id": change, "plan": preview["plan"]})["ok"]
+    result = broker.rpc({"type": "bringBack", "id": change, "plan": preview["plan"]})
+    assert (result["ok"], result.get("isWarning")) == (True, True)
     assert [row["data"] for row in rows("jobs", "--port", broker.port)] == [{"v": "last"}]
     assert rows("activity", **broker.activity_env)[0]["detail"] == "1 job could not be brought back."
     # The job would be skipped every time.

@@ -108,7 +108,7 @@ def test_selected_jobs_from_one_millisecond_keep_their_order(t, lifo):
     t.change("allowChanges", allowed=True)
     removal = {"action": "remove", "jobs": {"by": "ids", "ids": [f"q/q-{name}" for name in "cadeb"]}}
     change = t.change("bulkJobs", **removal, plan=t.rpc("jobsPreview", **removal)["plan"])["savedChange"]
-    confirm(t, "bringBack", id=change)
+    assert "isWarning" not in confirm(t, "bringBack", id=change)
     assert [t.server.take("q")[-1] for _ in range(5)] == [t.server.take("untouched")[-1] for _ in range(5)]
 
 

@@ -140,7 +140,7 @@ def test_saved_jobs_on_a_nearly_full_disk(disk, jobs, size, room_mib):
         promised = int(re.search(r"too full.* A copy of (\d+) jobs", preview["copies"]["text"])[1])
         result = broker.rpc({"type": "bulkJobs", "plan": preview["plan"], **removal})
         saved = jobs - int(re.search(r"No copy was saved of (\d+)", result["detail"])[1])
-        assert promised <= saved < jobs and result["lacksCopies"]
+        assert promised <= saved < jobs and result["isWarning"]
         contains(result["detail"], "Not saved: `", f"` and {jobs - saved - 20} more.")
         assert wire.call("Count", queue="q")["count"] == 0
         disk.fill(leave=400 << 10)

@@ -158,7 +158,7 @@ pub async fn bring_back(
         }
         return Ok(CHANGED);
     }
-    let code = if sent.omitted() > 0 || sent.is_partial { CHANGED } else { 0 };
+    let code = if sent.is_complete() { 0 } else { CHANGED };
     sent.error.map_or(Ok(code), Err)
 }
 

@@ -115,7 +115,9 @@ pub(crate) fn add_receipt(result: &mut ActionResult, archive: &Archive) {
     let receipt = archive.receipt();
     result.saved_change = (receipt.saved > 0).then(|| archive.change.clone());
     result.can_bring_back = saved::last_saved(archive).map(|(_, can_return)| can_return);
-    result.lacks_copies = (receipt.unsaved > 0).then_some(true);
+    if receipt.unsaved > 0 {
+        result.is_warning = Some(true);
+    }
     let tied = if result.can_bring_back == Some(true) { saved::text::tied_note(archive) } else { None };
     result.detail = joined(result.detail.take().into_iter().chain(tied).chain(saved::text::receipt_warning(&receipt)));
 }
@@ -269,11 +271,8 @@ impl<'a> SavedSource<'a> {
         };
         let is_unconfirmed = progress.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Unconfirmed);
         let queue = queues.first().filter(|_| queues.len() == 1).map(QueueName::short);
-        let mut ending = Ending {
-            queue,
-            target,
-            ..Ending::of_items(progress.added, !result.ok || progress.omitted() > 0, is_unconfirmed)
-        };
+        let mut ending =
+            Ending { queue, target, ..Ending::of_items(progress.added, !progress.is_complete(), is_unconfirmed) };
         let detail = match &progress.error {
             Some(error) => (!error.may_quote_input()).then(|| error.to_string()),
             None => progress.omission_note(),
@@ -281,7 +280,8 @@ impl<'a> SavedSource<'a> {
         if let Some(detail) = detail {
             ending = Ending { is_detail_safe: true, ..ending.because(detail) };
         }
-        Ok(ActionResult { ending: Some(ending), ..result })
+        let is_warning = (result.ok && !progress.is_complete()).then_some(true);
+        Ok(ActionResult { ending: Some(ending), is_warning, ..result })
     }
 
     async fn preview_local(self, id: &str) -> Result<ChangePreview, ApiError> {

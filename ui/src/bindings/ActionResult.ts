@@ -36,6 +36,6 @@ savedChange?: string,
  */
 canBringBack?: boolean, 
 /**
- * True if `detail` warns that jobs were deleted without copies.
+ * True if the result is a warning even with `ok`: jobs were deleted without copies, or were not brought back.
  */
-lacksCopies?: boolean, revision: number, };
+isWarning?: boolean, revision: number, };

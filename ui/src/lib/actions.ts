@@ -148,7 +148,7 @@ function show(result: ActionResult, target: Target): void {
   // What undoes an action is always an action.
   const undo = result.undo as ActionRequest | null;
   if (undo) toasts.undoable(text, () => void said(performUndo(undo, target)), target);
-  else if (result.lacksCopies) toasts.error(text, offer, target);
+  else if (result.isWarning) toasts.error(text, offer, target);
   else if (result.code === 'stopped' || (result.ok && result.savedChange)) toasts.suggest(text, offer, target);
   else if (result.ok) toasts.done(text, offer, target);
   else toasts.error(text, offer, target);

@@ -167,7 +167,7 @@ it.each([[[waiting]], [[active, waiting]]])(
 );
 
 it('a result about jobs without copies stays until it is closed', async () => {
-  host.handlers.bulkJobs = () => done('Removed 1 job.', { detail: 'No copy was saved.', lacksCopies: true });
+  host.handlers.bulkJobs = () => done('Removed 1 job.', { detail: 'No copy was saved.', isWarning: true });
   await confirmRemoval();
   await waitFor(() =>
     expect(toasts.list.at(-1)).toMatchObject({ stayMs: 0, text: 'Removed 1 job. No copy was saved.' }),

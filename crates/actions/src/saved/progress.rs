@@ -49,8 +49,13 @@ impl Progress {
     }
 
     /// Counts the selected jobs that are not back, unless an error has stopped the change first.
-    pub fn omitted(&self) -> u64 {
+    fn omitted(&self) -> u64 {
         self.left_out + self.skipped
+    }
+
+    /// Returns whether every selected job is back, and no step has failed.
+    pub fn is_complete(&self) -> bool {
+        self.error.is_none() && self.omitted() == 0 && !self.is_partial
     }
 
     /// Counts the omitted jobs for the activity log, which must not quote their reasons.

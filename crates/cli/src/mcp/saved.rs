@@ -37,7 +37,7 @@ impl McpServer {
             None => sent.message(),
         };
         let text = self.with_receipt(with_warnings(&message, &warnings));
-        if sent.error.is_some() || sent.omitted() > 0 || sent.is_partial { Err(text) } else { Ok(text) }
+        if sent.is_complete() { Ok(text) } else { Err(text) }
     }
 
     fn explain_refusal(&self, reason: &str) {

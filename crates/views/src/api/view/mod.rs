@@ -215,10 +215,10 @@ pub struct ActionResult {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub can_bring_back: Option<bool>,
-    /// True if `detail` warns that jobs were deleted without copies.
+    /// True if the result is a warning even with `ok`: jobs were deleted without copies, or were not brought back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
-    pub lacks_copies: Option<bool>,
+    pub is_warning: Option<bool>,
     /// What the activity log records, if `ok` and `left_alone` do not say enough.
     #[serde(skip)]
     pub ending: Option<onceover_backend::activity::Ending>,
