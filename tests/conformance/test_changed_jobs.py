@@ -3,6 +3,7 @@ import pytest
 
 from conformance.drivers import HOUR, BullMq
 from conformance.test_saved_jobs import SERVERS, confirm, in_queue, on, run, undo
+from kit.assertions import until
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
 BULLMQ = pytest.mark.parametrize("server", [(BullMq, "bullmq4"), (BullMq, "bullmq6")], ids=["bullmq4", "bullmq6"])
@@ -115,6 +116,19 @@ def test_a_bunqueue_job_keeps_its_new_priority(t, key):
     [back] = undo(remove_all(t, "prioritized"))
     job = t.server.wire.call("GetJob", id=back["job"])["job"]
     assert (job["priority"], job["lifo"]) == (3, True)
+
+
+@on(*SERVERS)
+def test_a_preview_leaves_out_selected_jobs_that_another_client_has_removed(t):
+    jobs = [t.server.add("q") for _ in range(3)]
+    t.connect(allow_changes=True)
+    shown = until("the jobs are listed", lambda: t.rpc("jobs", limit=10)["rows"])
+    for job in jobs[:2]:
+        run(*in_queue(t, "remove", job, "--yes"))
+    removal = {"action": "remove", "jobs": {"by": "ids", "ids": [row["id"] for row in shown]}}
+    preview = t.rpc("jobsPreview", **removal)
+    assert (preview["possible"], preview["note"]) == (1, "2 of the selected jobs no longer exist.")
+    assert len(t.change("bulkJobs", **removal, plan=preview["plan"])["leftAlone"]) == 2
 
 
 def remove_in_ui_and_undo(t, selection):

@@ -21,8 +21,11 @@ use onceover_views::text::words::{code, count, plural};
 use serde_json::Value;
 use std::borrow::Cow;
 use std::collections::HashSet;
+use std::time::Duration;
 
 const HOUR_MS: i64 = 3_600_000;
+/// How long the selected jobs are checked for existence. The change itself checks every job.
+const SELECTION_CHECK_TIME: Duration = Duration::from_secs(2);
 
 #[async_trait]
 impl RowSource for Connection {
@@ -82,9 +85,16 @@ impl RowSource for Connection {
     async fn find_jobs(&self, ids: Vec<String>, is_fresh: bool) -> Result<FoundJobs, ApiError> {
         let mut jobs = Vec::new();
         let mut gone = Vec::new();
+        // A selection freezes its list, so other clients can have removed its jobs long ago.
+        let deadline = (ids.len() > 1).then(|| Instant::now() + SELECTION_CHECK_TIME);
         for id in ids {
             if let Some(job) = cached_job(self, &id).filter(|_| !is_fresh) {
-                jobs.push(job);
+                let has_time = deadline.is_some_and(|deadline| Instant::now() < deadline);
+                if has_time && read(self, &id).await.is_err_and(|error| error.code == ApiErrorCode::NotFound) {
+                    gone.push(id);
+                } else {
+                    jobs.push(job);
+                }
                 continue;
             }
             match read(self, &id).await {

@@ -53,18 +53,25 @@ pub async fn preview(source: &dyn RowSource, action: Action, selection: JobSelec
         let others = others.take(SAMPLE_ROWS - preview.sample.len()).collect();
         preview.sample.extend(sample(source, others).await);
     }
+    let gone = (!is_fresh && !planned.gone.is_empty()).then(|| gone_note(planned.gone.len()));
     let more = planned.has_more.then(too_many_note);
     let is_shown = |job: &&Job| preview.sample.iter().any(|row| row.queue == source.queue_id(&job.queue));
     let has_hidden_queues = targets.len() > SAMPLE_ROWS && !targets.iter().all(is_shown);
     let queues = has_hidden_queues.then(|| format!("The jobs are in {}.", queues_of(targets.iter().copied())));
+    let remarks = [more, gone, queues].into_iter().flatten();
     Ok(JobsPreview {
         copies: forecast(source.backend(), &*planned.plan).await,
         possible: targets.len() as u64,
         keys: source.count_owners(targets).await?,
-        note: joined(more.into_iter().chain(queues).chain(jobs::notes(&planned.plan)).chain(planned.missing.clone())),
+        note: joined(remarks.chain(jobs::notes(&planned.plan)).chain(planned.missing.clone())),
         plan: source.plans().jobs.insert(Subject::Jobs(action, selection), total, planned),
         ..preview
     })
+}
+
+fn gone_note(jobs: usize) -> String {
+    let verb = if jobs == 1 { "exists" } else { "exist" };
+    format!("{} of the selected jobs no longer {verb}.", count(jobs as u64))
 }
 
 /// Returns the rows of the planned jobs that can still be read. A busy worker may have removed some already.
