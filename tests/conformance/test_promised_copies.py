@@ -70,5 +70,8 @@ def test_the_release_of_a_key_with_a_deferred_add(t, form):
     keys = t.rpc("keysPreview", keys={"by": "refs", "keys": keys})["keys"]
     assert_refused(t, "releaseKeys", keys=keys, leaveOutActive=False)
     assert t.server.redis("EXISTS", "bull:q:dn:k") == 1
+    key = preview("turned off")
+    t.server.redis("HSET", "bull:q:dn:k", "data", '{"is_newer":true}')
+    assert "its deferred add changed" in t.rpc("releaseKey", **key)["message"]
     t.change("releaseKey", **preview("turned off"))
     assert t.server.redis("EXISTS", "bull:q:dn:k") == 0

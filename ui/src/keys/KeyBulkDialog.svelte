@@ -107,7 +107,7 @@
         <WordMark word={{ ...STATES[row.ownerState], text: `job ${STATES[row.ownerState].text}` }} />
       {/snippet}
     </SampleList>
-    <p class="t3">
+    <p class="t3" hidden={held === 0}>
       {seen.undoable ? 'You can undo the release within 10 seconds.' : 'The keys cannot be restored.'}
       No jobs will be removed, so job IDs stay in use.
       <button class="link" type="button" data-testid="keys.bulk.copy" onclick={copyKeys}>Copy the keys</button>

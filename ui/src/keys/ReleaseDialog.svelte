@@ -113,7 +113,7 @@
   <div class="vstack">
     {#if changed && !gone}
       <p class="warn" role="alert" data-testid="keys.release.changed"><Sentence text={off ?? ''} /></p>
-      {#if current}
+      {#if current && seen && !isSameOwner(seen, current)}
         <p>
           The owner is now <Ident text={current.ownerId} id max={20} /> ({STATES[current.ownerState].text}). Nothing was
           released.

@@ -194,7 +194,9 @@ fn key_changed(source: &dyn RowSource, name: &str, found: &FoundKey) -> ActionRe
     let (key, message) = match found {
         FoundKey::SameOwner(key @ Key { owner: Some(owner), .. }) => {
             let (label, state) = (source.job_label(&owner.id), owner.state.predicate());
-            (key, format!("The key or its job changed after the preview. Job {label} {state}."))
+            let subject =
+                if key.has_deferred_add { "The key, its job or its deferred add" } else { "The key or its job" };
+            (key, format!("{subject} changed after the preview. Job {label} {state}."))
         }
         FoundKey::OtherOwner(key @ Key { owner: Some(owner), .. }) => {
             let (label, state) = (source.job_label(&owner.id), owner.state);
