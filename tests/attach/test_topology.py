@@ -6,9 +6,10 @@ import pytest
 
 from attach.deployments import Cluster, sentinel
 from attach.servers import Redis, Refused, keys, onceoverd
+from attach.test_large_values import Screens
 from conformance.test_replace_races import ADD_MARKERS
 from kit.assertions import contains, same, until
-from kit.broker import closed_port
+from kit.broker import Broker, closed_port
 from kit.mcp import Mcp
 from kit.prompt import Prompt
 from kit.proxy import Proxy
@@ -205,6 +206,32 @@ def test_failover(stack):
         contains(mcp.call("list_keys")[1], "second")
         contains(mcp.call("release_key", queue="orders", key="second", owner="1")[1], "No Sentinel")
         same(new("EXISTS", "bull:orders:de:second"), 1)
+
+
+def test_failover_with_the_ui_open(stack, monkeypatch):
+    broker = stack.enter_context(Broker())
+    for name, value in broker.activity_env.items():
+        monkeypatch.setenv(name, value)
+    old = stack.enter_context(Redis(repl_diskless_sync_delay=0))
+    new = stack.enter_context(Redis(replicaof=f"127.0.0.1 {old.port}"))
+    new.wait_for_sync()
+    watcher = stack.enter_context(sentinel(shop=old))
+    for queue in ("removed", "back"):
+        remove_job(watcher.url, queue)
+    same(onceoverd("replay", watcher.url, "--queue", "back", "--removed", "saved", "--yes")[0], 0)
+    ui = Screens(broker, watcher.url)
+    ui.ask("allowChanges", allowed=True)
+    assert "failover" not in ui.ask("savedCopy", id="saved:2")["note"]
+    plan = ui.ask("bringBackPreview", id="saved:1")["plan"]
+    until("the failover starts", lambda: is_accepted(watcher, "SENTINEL", "FAILOVER", "shop"))
+    until("the failover ends", lambda: "failover_in_progress" not in str(watcher("SENTINEL", "MASTER", "shop")))
+    # Any change makes the connection go to the new primary.
+    assert ui.ask("pauseQueue", queue="back", paused=True)["ok"]
+    contains(ui.refusal("bringBack", id="saved:1", plan=plan), "failover since the preview")
+    contains(onceoverd("activity", "--limit", "1")[1], "failover since the preview")
+    contains(ui.ask("savedCopy", id="saved:2")["note"], "may have lost that job")
+    new.reconnect()
+    same(new("EXISTS", "bull:removed:saved"), 0)
 
 
 def test_failover_during_an_undo(stack):

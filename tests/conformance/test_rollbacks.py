@@ -1,4 +1,6 @@
 """Each job exists once after an undo, even if the server has lost confirmed writes, as in a failover."""
+import re
+
 from conformance.drivers import TOKEN
 from conformance.test_saved_jobs import copies, in_queue, on, rows, run, undo
 from kit.assertions import contains
@@ -47,6 +49,21 @@ def test_again_adds_only_the_jobs_that_a_rollback_has_lost(t):
     contains(run(*repeat, code=3).stderr, "2 jobs, such as", "may have run", "--again")
     run(*repeat, "--again")
     assert waiting(t) == [0, 1, 2, 3]
+
+
+@on("bullmq")
+def test_the_ui_says_that_a_job_that_came_back_is_missing(t, shared_files):
+    t.server.add("q", {"v": 0})
+    output = remove_all(t)
+    roll_back = snapshot(t)
+    undo(output)
+    t.connect()
+    assert "No job has that ID" not in t.rpc("bringBackPreview", id="saved:1")["warning"]
+    roll_back()
+    warning = t.rpc("bringBackPreview", id="saved:1")["warning"]
+    contains(warning, "No job has that ID and payload now")
+    run(*in_queue(t, "replay", *re.search(r"`(--change .*--again)`", warning)[1].split(), "--yes"))
+    assert waiting(t) == [0]
 
 
 @on("bullmq", "bull")

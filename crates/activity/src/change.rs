@@ -151,7 +151,7 @@ impl Change {
     }
 
     pub fn erase_saved(queue: Option<&str>) -> Change {
-        Change::new(Verb::new("erase-saved", "Erase", "Erased"), "saved jobs").in_queue(queue)
+        Change::many(Verb::new("erase-saved", "Erase", "Erased"), "saved job").in_queue(queue)
     }
 
     pub fn set_paused(queue: &str, is_paused: bool) -> Change {

@@ -30,6 +30,8 @@ pub struct Recorder {
     refusal: OnceLock<String>,
     /// Why selected jobs were not brought back.
     bring_back_error: OnceLock<Error>,
+    /// The number of copies that were erased.
+    erased: OnceLock<u64>,
     _running: RunningChange,
 }
 
@@ -75,6 +77,7 @@ impl Recorder {
             signal: OnceLock::new(),
             refusal: OnceLock::new(),
             bring_back_error: OnceLock::new(),
+            erased: OnceLock::new(),
             _running: RunningChange::start(),
         }
     }
@@ -148,6 +151,10 @@ impl Recorder {
         }
     }
 
+    pub fn record_erased(&self, jobs: u64) {
+        self.erased.get_or_init(|| jobs);
+    }
+
     pub fn refuse_as_read_only(&self) {
         self.recording.finish(Ending::new(Outcome::ReadOnly));
     }
@@ -155,6 +162,7 @@ impl Recorder {
     /// Records the outcome. A command that was declined, or had nothing to do, leaves no entry.
     pub fn finish(&self, completion: Completion) {
         let mut tally = self.counter.tally();
+        tally.applied += self.erased.get().unwrap_or(&0);
         if let Some(error) = self.bring_back_error.get().filter(|_| !tally.is_unconfirmed()) {
             tally.error = Some(error.clone());
         }

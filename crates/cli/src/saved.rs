@@ -233,10 +233,14 @@ pub fn erase(
         }
         recorder.start();
     }
-    let erased = archive.erase(&selection).map_err(storage)?;
-    print_result(args.json, &json!({ "erased": erased }));
-    note(format!("Erased {}.", plural(erased, "saved job")));
-    if is_named && erased == 0 {
+    let erased = archive.erase(&selection);
+    recorder.inspect(|recorder| recorder.record_erased(erased.jobs));
+    print_result(args.json, &json!({ "erased": erased.jobs }));
+    note(text::erased(&erased));
+    if let Some(error) = erased.error {
+        return Err(storage(error));
+    }
+    if is_named && erased.jobs == 0 {
         recorder.inspect(|recorder| recorder.explain_refusal("No saved job matched."));
         return Ok(CHANGED);
     }

@@ -8,10 +8,10 @@ use crate::running_changes::RunningChanges;
 use onceover_actions::saved::{self, BringBack, Copies, Erasure, LocalReplay, storage};
 use onceover_actions::ui::{self, Applied, RowSource};
 use onceover_activity::Ending;
-use onceover_activity::saved::{Archive, SavedJob, SavedJobs, Selection, ServerKey};
+use onceover_activity::saved::{Archive, Erased, SavedJob, SavedJobs, Selection, ServerKey};
 use onceover_backend::{
-    AddJob, Backend, BoxFuture, Capability, ErrorKind, Guarded, Plan, QueueName, QueueSystem, WriteAccess, broker_ids,
-    interrupt,
+    AddJob, Backend, BoxFuture, Capability, Error, ErrorKind, Guarded, Plan, QueueName, QueueSystem, WriteAccess,
+    broker_ids, interrupt,
 };
 use onceover_backend_view::Connection;
 use onceover_broker::BrokerStatus;
@@ -84,8 +84,21 @@ impl Inspector {
         Ok(ServerKey { address: self.logged_server().address, database: 0, ids })
     }
 
+    /// Erases the local broker's copies with its add log. If that fails, the result still says that the log was cleared.
+    pub(crate) fn after_clearing_log(
+        &self,
+        archive: &Archive,
+        cleared: ActionResult,
+    ) -> Result<ActionResult, ApiError> {
+        let erased = self.erase_local_copies(archive)?;
+        let Some(error) = &erased.error else { return Ok(cleared) };
+        let message = format!("{} {} {error}", cleared.message, saved::text::erased(&erased));
+        let ending = Some(Ending::new(onceover_activity::Outcome::Partial));
+        Ok(ActionResult { ending, ..refused(RefusalCode::NotPossible, message) })
+    }
+
     /// Erases the copies of the local broker's jobs, including those that a command has removed through a `redis://` address.
-    pub(crate) fn erase_local_copies(&self, archive: &Archive) -> Result<u64, ApiError> {
+    fn erase_local_copies(&self, archive: &Archive) -> Result<Erased, ApiError> {
         let mut selection = saved::select(archive, None)?;
         if let BrokerStatus::Listening { addr } = self.broker()?.status()
             && let Ok(url) = ServerUrl::parse(&format!("redis://127.0.0.1:{}", addr.port()))
@@ -95,7 +108,7 @@ impl Inspector {
                 selection.queues.extend(archive.queues_of(&key).map_err(storage)?);
             }
         }
-        Ok(archive.erase(&selection).map_err(storage)?)
+        Ok(archive.erase(&selection))
     }
 
     async fn local_backend(&self, system: QueueSystem) -> Result<Guarded, ApiError> {
@@ -244,8 +257,12 @@ impl<'a> SavedSource<'a> {
         rows.backend().check_write(Capability::Add)?;
         let (mut plan, server) =
             self.inspector.saved.plans.take(plan, &Subject::job(Action::Replay, id))?.ok_or_else(missing_plan)?;
-        if server != rows.backend().server_ids() {
-            return Err(onceover_backend::Error::server_changed().into());
+        let current = rows.backend().server_ids();
+        if server != current {
+            // A connection remembers the nodes that it has reached.
+            let has_new_node = !server.is_empty() && server.iter().all(|id| current.contains(id));
+            let error = if has_new_node { saved::failover_since_preview() } else { Error::server_changed() };
+            return Err(error.into());
         }
         let copies = self.select(id).await?;
         match interrupt::cancelable(plan.recheck(&copies)).await {
@@ -341,8 +358,14 @@ impl<'a> SavedSource<'a> {
             Some(selection) => selection,
             None => Erasure::plan(self.archive, self.listed(queue.as_deref(), change)?)?.selection,
         };
-        let erased = self.archive.erase(&selection).map_err(storage)?;
-        Ok(done(format!("Erased {}.", plural(erased, "saved job"))))
+        let erased = self.archive.erase(&selection);
+        let message = saved::text::erased(&erased);
+        let ending = Some(Ending::of_items(erased.jobs, erased.error.is_some(), false));
+        let result = match erased.error {
+            Some(error) => refused(RefusalCode::NotPossible, format!("{message} {error}")),
+            None => done(message),
+        };
+        Ok(ActionResult { ending, ..result })
     }
 
     /// Selects the copies that the Removed tab lists for a queue's ID and a change.

@@ -229,7 +229,7 @@ impl BringBack {
         }
         self.record_option_warnings(backend, saved, &request).await?;
         if let Some(repetition) = repetition {
-            self.warnings.add(repetition.name(), saved, repetition.reason + " Its work may run twice.");
+            self.warnings.add(repetition.name(), saved, repetition.warning(saved, self.is_single));
         } else if let Some(seq) = step.logged_replay {
             self.warnings.add(OTHER_REPLAY, saved, format!("Add #{seq} {OTHER_REPLAY}"));
         }

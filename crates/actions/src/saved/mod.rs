@@ -16,6 +16,7 @@ pub use erase::Erasure;
 pub use local::{LocalReplay, local_queue};
 pub use missing::{explain_missing, queues_with_copies, suggest_other_address};
 pub use progress::Progress;
+pub use send::failover_since_preview;
 
 use onceover_activity::saved::{Archive, SavedJob, SavedQueue, Selection, ServerKey};
 use onceover_backend::{BoxFuture, Error, ErrorKind, Guarded, Job, JobDetail, QueueName, QueueSystem, Result};

@@ -43,7 +43,7 @@ enum Kind {
 
 pub(super) struct Repetition {
     kind: Kind,
-    pub reason: String,
+    reason: String,
 }
 
 impl Repetition {
@@ -103,6 +103,25 @@ impl Repetition {
     /// Returns whether the job is known to have come back.
     pub fn is_certain(&self) -> bool {
         !matches!(self.kind, Kind::Ambiguous | Kind::Unchecked | Kind::Deferred | Kind::Sent)
+    }
+
+    /// Explains the risk of adding the job anyway.
+    pub fn warning(&self, saved: &SavedJob, is_single: bool) -> String {
+        if !matches!(self.kind, Kind::Missing) {
+            return format!("{} Its work may run twice.", self.reason);
+        }
+        let mut warning = format!(
+            "{} No job has that ID and payload now. If the server has lost it in a failover or restart, add it again. If it has run \
+             instead, its work will run twice.",
+            self.reason
+        );
+        if is_single {
+            let flags = format!("--change {} --again", saved.change);
+            warning += &format!(
+                " To add all missing jobs of its change, even those that have run, use `onceoverd replay` with `{flags}`."
+            );
+        }
+        warning
     }
 
     /// Explains why the job is skipped. `is_single` is false if the user has selected a whole change.

@@ -30,6 +30,10 @@ pub(super) fn linked(request: AddRequest, seq: Option<u64>) -> AddRequest {
     AddRequest { seq, status: seq.map(|_| Box::default()), ..request }
 }
 
+pub fn failover_since_preview() -> Error {
+    Error::new(ErrorKind::Forbidden, "Redis may have had a failover since the preview. Try again to get a new preview.")
+}
+
 /// Makes the connection notice a failover before the first add. Its reads may still be going to the former primary.
 pub(super) async fn reach_primaries(copies: &Copies, queues: &BTreeSet<QueueName>) -> Result<()> {
     for queue in queues {
@@ -86,8 +90,7 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
     }
     // Only the queues of a Redis connection have a prefix. On a new primary, the removed job may have returned and run.
     if saved.copy.job.queue.prefix.is_some() && copies.archive.has_new_node(backend.server_ids()) {
-        let message = "Redis may have had a failover since the preview. Try again to get a new preview.";
-        return Err(Error::new(ErrorKind::Forbidden, message).into());
+        return Err(failover_since_preview().into());
     }
     if step.is_outdated || !copies.archive.claim(step.number, step.replays).map_err(storage)? {
         return Err(refused("Another command or window has replayed the job or brought it back since the preview."));

@@ -2,7 +2,7 @@
 
 use super::storage;
 use onceover_activity::Entry;
-use onceover_activity::saved::{Archive, Receipt, SavedJob, Selection};
+use onceover_activity::saved::{Archive, Erased, Receipt, SavedJob, Selection};
 use onceover_backend::saved::Tie;
 use onceover_backend::{Deletions, Guarded, Result};
 use onceover_views::api::view::CopiesNote;
@@ -15,6 +15,7 @@ use onceover_views::text::words::{code, count, duration, plural};
 pub const UNVERIFIED: &str = "Cannot confirm that the copy comes from this server. The server may have restarted, or its address may now lead to another one.";
 pub const UNCONFIRMED: &str =
     "Onceover has no confirmation of the removal, so a worker may have run or edited the job instead.";
+const MAY_BE_LOST: &str = "A failover or a restart may have lost that job. If you bring it back again, the preview says whether it is missing.";
 /// The released keys that a list of activity entries describes.
 const SHOWN_KEYS_MAX: usize = 3;
 const ADVISED_ID_BYTES_MAX: usize = 200;
@@ -122,6 +123,12 @@ pub fn older_copies(archive: &Archive, selection: &Selection) -> Result<Option<S
     Ok(reused.map(|text| text + " The newest copy is selected. To select another, also pass its change."))
 }
 
+/// Leaves out the error.
+pub fn erased(erased: &Erased) -> String {
+    let end = if erased.error.is_some() { ", and then stopped." } else { "." };
+    format!("Erased {}{end}", plural(erased.jobs, "saved job"))
+}
+
 pub fn tie_refusal(tie: Tie) -> String {
     format!(
         "The job belonged to a {tie}, so it cannot be added again on its own. Its payload can still be read and copied."
@@ -150,8 +157,10 @@ pub fn notes(saved: &SavedJob) -> Option<String> {
         (!saved.is_confirmed, UNCONFIRMED),
         (!saved.is_verified, UNVERIFIED),
     ];
+    let may_be_lost = saved.replayed_as.is_some() && (saved.has_new_node || !saved.is_verified);
+    let replayed = replayed(saved).map(|text| if may_be_lost { format!("{text} {MAY_BE_LOST}") } else { text });
     let facts = facts.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned());
-    joined(facts.chain(replayed(saved)).chain(saved.copy.tie.map(tie_refusal)))
+    joined(facts.chain(replayed).chain(saved.copy.tie.map(tie_refusal)))
 }
 
 /// Describes the owners and TTLs of the keys that an entry of the activity log has released.

@@ -243,7 +243,11 @@ fn open(path: Option<&Path>) -> Fallible<Connection> {
     let expired = format!("saved_at < {}", crate::recording::now() - RETENTION_MS);
     let has_expired = connection.prepare(&format!("SELECT 1 FROM jobs WHERE {expired}"))?.exists([])?;
     if has_expired {
-        erase(&connection, &expired)?;
+        delete(&connection, &expired, &mut 0)?;
+        // Another program's long read must not prevent new copies.
+        if let Err(error) = empty_log(&connection) {
+            tracing::warn!("Cannot finish erasing the expired copies: {error}.");
+        }
     }
     Ok(connection)
 }
@@ -301,15 +305,14 @@ fn create_tables(connection: &mut Connection, path: Option<&Path>) -> Fallible<(
     Ok(transaction.commit()?)
 }
 
-/// Deletes the matching copies, overwrites their pages, and empties the write-ahead log. Returns their number.
-pub(super) fn erase(connection: &Connection, condition: &str) -> Fallible<u64> {
+/// Deletes the matching copies and overwrites their pages. Counts them in `erased`, because an error leaves the earlier steps committed.
+pub(super) fn delete(connection: &Connection, condition: &str, erased: &mut u64) -> Fallible<()> {
     // Small steps keep the log short, and let other processes save in between.
     let mut step = connection.prepare(&format!(
         "WITH sizes AS (SELECT number, {ROW_BYTES} AS size FROM jobs WHERE {condition} LIMIT 1000),
          totals AS (SELECT number, sum(size) OVER (ORDER BY number) - size AS earlier FROM sizes)
          DELETE FROM jobs WHERE number IN (SELECT number FROM totals WHERE earlier <= ?)"
     ))?;
-    let mut erased = 0;
     loop {
         let mut step_bytes = ERASE_STEP_BYTES;
         if let Some(free) = connection.path().and_then(|path| free_disk_bytes(Path::new(path)))
@@ -321,7 +324,7 @@ pub(super) fn erase(connection: &Connection, condition: &str) -> Fallible<u64> {
         }
         match step.execute([step_bytes.cast_signed()])? {
             0 => break,
-            deleted => erased += deleted as u64,
+            deleted => *erased += deleted as u64,
         }
     }
     connection.execute("DELETE FROM queues WHERE NOT EXISTS (SELECT 1 FROM jobs WHERE queue = queues.number)", [])?;
@@ -329,8 +332,15 @@ pub(super) fn erase(connection: &Connection, condition: &str) -> Fallible<u64> {
         "DELETE FROM unconfirmed WHERE NOT EXISTS (SELECT 1 FROM jobs WHERE number BETWEEN low AND high)",
         [],
     )?;
+    Ok(())
+}
+
+/// Writes the overwritten pages to the file, and empties the write-ahead log. Until then, both can contain deleted payloads.
+pub(super) fn empty_log(connection: &Connection) -> Fallible<()> {
     if connection.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get::<_, bool>(0))? {
-        return Err("another program is reading the file, so deleted payloads remain in its write-ahead log".into());
+        return Err("another program is reading the file, so the erased payloads are still on the disk. To overwrite them, close that \
+            program and list the removed jobs again"
+            .into());
     }
-    Ok(erased)
+    Ok(())
 }

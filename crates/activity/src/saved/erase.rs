@@ -6,10 +6,18 @@ use onceover_backend::QueueName;
 use rusqlite::Connection;
 use std::collections::BTreeSet;
 
+/// The result of an erasure. An error can stop it after some copies are gone.
+#[must_use]
+pub struct Erased {
+    pub jobs: u64,
+    pub error: Option<String>,
+}
+
 impl Archive {
     /// Erases copies from the file, and returns their number.
-    pub fn erase(&self, selection: &Selection) -> Result<u64, String> {
-        self.store.read(|connection| {
+    pub fn erase(&self, selection: &Selection) -> Erased {
+        let mut jobs = 0;
+        let result = self.store.read(|connection| {
             let names: BTreeSet<&QueueName> = selection.queues.iter().map(|queue| &queue.name).collect();
             for name in names {
                 let mut in_queue = selection.clone();
@@ -19,8 +27,10 @@ impl Archive {
                     tracing::warn!("Cannot record in earlier copies that their jobs have come back again: {error}.");
                 }
             }
-            database::erase(connection, &selection.condition())
-        })
+            database::delete(connection, &selection.condition(), &mut jobs)?;
+            database::empty_log(connection)
+        });
+        Erased { jobs, error: result.err() }
     }
 }
 

@@ -9,5 +9,6 @@ mod unconfirmed;
 
 pub use archive::{Archive, Receipt, ReleasedKey};
 pub use database::{SavedJobs, VARIABLE};
+pub use erase::Erased;
 pub use rows::{SavedJob, SavedQueue, Selection};
 pub use server::ServerKey;

@@ -230,7 +230,10 @@ pub fn ending(response: &Result<Reply, ApiError>) -> Ending {
             );
             // The broker was asked and did not respond.
             let outcome = if error.code == ApiErrorCode::Internal { Outcome::Unconfirmed } else { Outcome::Failed };
-            Ending { is_detail_safe: is_about_connection, ..Ending::new(outcome).because(error) }
+            Ending {
+                is_detail_safe: is_about_connection || error.is_safe_to_log,
+                ..Ending::new(outcome).because(error)
+            }
         }
     }
 }

@@ -58,6 +58,7 @@ impl From<onceover_backend::Error> for ApiError {
             | ErrorKind::Interrupted
             | ErrorKind::Other => ApiErrorCode::Refused,
         };
-        ApiError::new(code, error.message).with_field(error.field)
+        let is_safe_to_log = !error.may_quote_input();
+        ApiError { is_safe_to_log, ..ApiError::new(code, error.message).with_field(error.field) }
     }
 }

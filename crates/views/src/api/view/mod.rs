@@ -150,11 +150,14 @@ pub struct ApiError {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub field: Option<String>,
+    /// Whether `message` is known not to quote the request, so that the activity log can record it.
+    #[serde(skip)]
+    pub is_safe_to_log: bool,
 }
 
 impl ApiError {
     pub fn new(code: ApiErrorCode, message: impl Into<String>) -> ApiError {
-        ApiError { code, message: message.into(), field: None }
+        ApiError { code, message: message.into(), field: None, is_safe_to_log: false }
     }
 
     #[must_use]
