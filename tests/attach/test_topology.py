@@ -219,9 +219,9 @@ def test_failover_with_the_ui_open(stack, monkeypatch):
     for queue in ("removed", "back"):
         remove_job(watcher.url, queue)
     same(onceoverd("replay", watcher.url, "--queue", "back", "--removed", "saved", "--yes")[0], 0)
+    until("the replica has the job", lambda: new("EXISTS", "bull:back:saved"))
     ui = Screens(broker, watcher.url)
     ui.ask("allowChanges", allowed=True)
-    assert "failover" not in ui.ask("savedCopy", id="saved:2")["note"]
     plan = ui.ask("bringBackPreview", id="saved:1")["plan"]
     until("the failover starts", lambda: is_accepted(watcher, "SENTINEL", "FAILOVER", "shop"))
     until("the failover ends", lambda: "failover_in_progress" not in str(watcher("SENTINEL", "MASTER", "shop")))
@@ -229,8 +229,10 @@ def test_failover_with_the_ui_open(stack, monkeypatch):
     assert ui.ask("pauseQueue", queue="back", paused=True)["ok"]
     contains(ui.refusal("bringBack", id="saved:1", plan=plan), "failover since the preview")
     contains(onceoverd("activity", "--limit", "1")[1], "failover since the preview")
-    contains(ui.ask("savedCopy", id="saved:2")["note"], "may have lost that job")
+    assert "failover" not in ui.ask("savedCopy", id="saved:2")["note"]
     new.reconnect()
+    new("DEL", "bull:back:saved")
+    contains(ui.ask("savedCopy", id="saved:2")["note"], "no longer has that job", "failover")
     same(new("EXISTS", "bull:removed:saved"), 0)
 
 

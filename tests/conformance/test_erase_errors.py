@@ -31,6 +31,7 @@ def check_report(message, summary):
     contains(message, "Erased 1,000 saved jobs, and then stopped.", "no space")
     entry = rows("activity")[0]
     assert (entry["outcome"], entry["summary"]) == ("partial", summary)
+    assert "no space" in entry["detail"] and summary not in entry["detail"]
 
 
 def test_command(broker):

@@ -1,6 +1,8 @@
 """Each job exists once after an undo, even if the server has lost confirmed writes, as in a failover."""
 import re
 
+import pytest
+
 from conformance.drivers import TOKEN
 from conformance.test_saved_jobs import copies, in_queue, on, rows, run, undo
 from kit.assertions import contains
@@ -58,10 +60,10 @@ def test_the_ui_says_that_a_job_that_came_back_is_missing(t, shared_files):
     roll_back = snapshot(t)
     undo(output)
     t.connect()
-    assert "No job has that ID" not in t.rpc("bringBackPreview", id="saved:1")["warning"]
+    assert "no longer has" not in t.rpc("bringBackPreview", id="saved:1")["warning"]
     roll_back()
     warning = t.rpc("bringBackPreview", id="saved:1")["warning"]
-    contains(warning, "No job has that ID and payload now")
+    contains(warning, "no longer has that job")
     run(*in_queue(t, "replay", *re.search(r"`(--change .*--again)`", warning)[1].split(), "--yes"))
     assert waiting(t) == [0]
 
@@ -76,6 +78,34 @@ def test_a_job_stands_for_only_one_of_the_equal_copies_that_got_its_id(t):
     assert [row["job"] for row in undo(output)] == [lost["job"]]
     undo(output.rstrip() + " --again")
     assert (undo(output.rstrip() + " --again", code=3), waiting(t)) == ([], [0, 0])
+
+
+@on("bullmq", "bull")
+@pytest.mark.parametrize("is_removed_again", [False, True])
+def test_a_reused_id_stands_for_the_copy_that_got_it_last(t, is_removed_again):
+    jobs = [t.server.add("q", {"v": 0}, attempts=attempts) for attempts in (1, 2, 3)]
+    output = remove_all(t)
+    change = copies(t.address)[0]["saved"]["change"]
+    roll_back = snapshot(t)
+    first_lost = undo(output)[0]["job"]
+    roll_back()
+    assert rows(*in_queue(t, "replay", "--removed", jobs[1], "--again", "--yes"))[0]["job"] == first_lost
+    if is_removed_again:
+        undo(remove_all(t))
+        run(*in_queue(t, "jobs", "--removed", "--erase", "--id", first_lost, "--yes"))
+    assert [row["id"] for row in rows(*in_queue(t, "replay", "--change", change, "--again", "--yes"))] == [jobs[0], jobs[2]]
+
+
+@on("bullmq", "bull")
+def test_a_programs_job_with_the_same_id_and_payload_does_not_stand_for_a_lost_one(t):
+    t.server.add("q", {"v": 0})
+    output = remove_all(t)
+    roll_back = snapshot(t)
+    [lost] = undo(output)
+    roll_back()
+    assert t.server.add("q", {"v": 0}) == lost["job"]
+    undo(output.rstrip() + " --again")
+    assert waiting(t) == [0, 0]
 
 
 @on("bullmq")

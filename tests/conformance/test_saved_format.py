@@ -1,4 +1,4 @@
-"""The file of copies records a job's library, and a file without that column still opens."""
+"""The file of copies records a job's library, and files of earlier formats still open."""
 import contextlib
 import os
 import shutil
@@ -14,6 +14,8 @@ from conformance.test_saved_jobs import copies, in_queue, on, run, undo
 pytestmark = pytest.mark.usefixtures("own_activity_log")
 # Build 6461496c wrote this file when it removed one BullMQ job from 127.0.0.1:26379.
 FORMAT_0 = Path(__file__).with_name("saved-jobs-format-0.sqlite")
+# Such a job was removed, and brought back as job 2.
+FORMAT_1 = Path(__file__).with_name("saved-jobs-format-1.sqlite")
 
 
 @on("bullmq", "bull")
@@ -26,12 +28,29 @@ def test_a_deleted_queue_comes_back_with_its_library(t):
     assert (len(undo(output)), t.server.redis("EXISTS", "bull:q:events")) == (2, has_events)
 
 
-@on("bullmq")
-def test_format_0_opens(t):
-    file = shutil.copy(FORMAT_0, os.environ["ONCEOVER_SAVED_JOBS"])
+def install(t, fixture):
+    file = shutil.copy(fixture, os.environ["ONCEOVER_SAVED_JOBS"])
     with contextlib.closing(sqlite3.connect(file)) as database, database:
         database.execute("UPDATE jobs SET saved_at = ?", [int(time.time() * 1000)])
         database.execute("UPDATE queues SET address = replace(address, '26379', ?)", [t.proxy.port])
+
+
+@on("bullmq")
+def test_format_0_opens(t):
+    install(t, FORMAT_0)
     run(*in_queue(t, "replay", "--removed", "1", "--same-server", "--yes"))
     run(*in_queue(t, "remove", "1", "--yes"))
     assert [row["data"] for row in copies(t.address)] == [{"to": "ada"}] * 2
+
+
+@on("bullmq")
+def test_format_1_finds_a_job_that_came_back_without_its_creation_time(t):
+    install(t, FORMAT_1)
+    [copy] = copies(t.address)
+    assert (copy["data"], copy["saved"]["broughtBackAs"]) == ({"to": "ada"}, "2")
+    for _ in range(2):
+        run(*in_queue(t, "add", "--data", '{"to":"ada"}', "--yes"))
+    again = in_queue(t, "replay", "--change", copy["saved"]["change"], "--again", "--same-server", "--yes")
+    run(*again, code=3)
+    t.server.redis("DEL", "bull:q:2")
+    run(*again)

@@ -184,6 +184,8 @@ pub struct AddResult {
     pub decision: Decision,
     /// The ID of the created or existing job.
     pub job: String,
+    /// The creation time that a new job was given, on servers whose generated IDs can be reused.
+    pub added_at: Option<i64>,
     /// The add's number in the log and the explanation of its decision, if the broker is in this process.
     pub logged: Option<(u64, String)>,
     /// The ID of the replaced job, from a server that may not have checked [`AddRequest::may_delete`](crate::AddRequest::may_delete).
@@ -205,6 +207,7 @@ impl AddResult {
         AddResult {
             decision,
             job,
+            added_at: None,
             logged: None,
             replaced: None,
             former_owners: Vec::new(),

@@ -92,8 +92,10 @@ impl Inspector {
     ) -> Result<ActionResult, ApiError> {
         let erased = self.erase_local_copies(archive)?;
         let Some(error) = &erased.error else { return Ok(cleared) };
-        let message = format!("{} {} {error}", cleared.message, saved::text::erased(&erased));
-        let ending = Some(Ending::new(onceover_activity::Outcome::Partial));
+        let stop = format!("{} {error}", saved::text::erased(&erased));
+        let message = format!("{} {stop}", cleared.message);
+        let ending = Ending { is_detail_safe: true, ..Ending::new(onceover_activity::Outcome::Partial) };
+        let ending = Some(ending.because(stop));
         Ok(ActionResult { ending, ..refused(RefusalCode::NotPossible, message) })
     }
 
@@ -139,6 +141,10 @@ fn whole(text: String) -> Reply {
     Reply::Text(Text { bytes: text.len() as u64, text, complete: true })
 }
 
+fn require_copy(copies: &Copies) -> Result<SavedJob, ApiError> {
+    copies.newest()?.ok_or_else(|| not_found("The saved copy has expired or was erased.".to_owned()))
+}
+
 fn missing_plan() -> ApiError {
     bad_request("plan: must be the ID that a preview returned")
 }
@@ -148,7 +154,11 @@ impl<'a> SavedSource<'a> {
         Box::pin(async move {
             let mut result = match request {
                 SavedRequest::SavedCopy { id } => {
-                    return Ok(Reply::Job(Box::new(self.detail(&self.find(&id).await?)?)));
+                    let copies = self.select(&id).await?;
+                    let saved = require_copy(&copies)?;
+                    let mut detail = self.detail(&saved)?;
+                    detail.note = joined(detail.note.take().into_iter().chain(copies.loss_note(&saved).await));
+                    return Ok(Reply::Job(Box::new(detail)));
                 }
                 SavedRequest::SavedCopyData { id } => {
                     return Ok(whole(self.find(&id).await?.copy.job.data.known_text().to_owned()));
@@ -216,10 +226,7 @@ impl<'a> SavedSource<'a> {
     }
 
     async fn find(self, id: &str) -> Result<SavedJob, ApiError> {
-        self.select(id)
-            .await?
-            .newest()?
-            .ok_or_else(|| not_found("The saved copy has expired or was erased.".to_owned()))
+        require_copy(&self.select(id).await?)
     }
 
     async fn preview(self, id: &str) -> Result<ChangePreview, ApiError> {
@@ -360,7 +367,8 @@ impl<'a> SavedSource<'a> {
         };
         let erased = self.archive.erase(&selection);
         let message = saved::text::erased(&erased);
-        let ending = Some(Ending::of_items(erased.jobs, erased.error.is_some(), false));
+        let ending = Ending::of_items(erased.jobs, erased.error.is_some(), false);
+        let ending = Some(Ending { detail: erased.error.clone(), is_detail_safe: true, ..ending });
         let result = match erased.error {
             Some(error) => refused(RefusalCode::NotPossible, format!("{message} {error}")),
             None => done(message),

@@ -16,7 +16,7 @@
 </script>
 
 <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-<ul aria-label="Preview" tabindex={rows.length > ROWS_WITHOUT_SCROLLING ? 0 : undefined}>
+<ul aria-label="Preview" hidden={rows.length === 0} tabindex={rows.length > ROWS_WITHOUT_SCROLLING ? 0 : undefined}>
   {#each rows as one (rowKey(one))}<li style:grid-template-columns={columns}>{@render row(one)}</li>{/each}
   {#if rows.length > 0 && total > rows.length}<li class="t3">and {count(total - rows.length)} more</li>{/if}
 </ul>

@@ -94,6 +94,15 @@ impl Copies {
         })
     }
 
+    /// Says if a job that came back is missing on a server that may have lost writes. Returns `None` if the lookup fails.
+    pub async fn loss_note(&self, saved: &SavedJob) -> Option<String> {
+        if saved.is_verified && !saved.has_new_node {
+            return None;
+        }
+        let is_missing = presence::is_missing(self, saved).await.ok()?;
+        is_missing.then(|| format!("{}. It may have run, or been lost in a failover or restart.", text::MISSING))
+    }
+
     /// See [`Archive::page`].
     pub fn page(&self, before: i64) -> Result<Vec<SavedJob>> {
         self.archive.page(&self.selection, before).map_err(storage)

@@ -45,7 +45,7 @@ impl Found {
     }
 }
 
-/// The jobs that already stand for a copy. After a failover, Redis can give one ID to two copies, whose payloads may be equal.
+/// The jobs that already stand for a copy. Two copies can match one job if its creation time is unknown, or is one of their options.
 #[derive(Default)]
 pub(super) struct CountedJobs(HashSet<u64>);
 
@@ -86,6 +86,15 @@ pub(super) async fn read(copies: &Copies, numbers: &[i64], counted: &mut Counted
     Ok(found)
 }
 
+/// Returns whether a copy has come back as a job that neither the server nor a later copy has now.
+pub(super) async fn is_missing(copies: &Copies, saved: &SavedJob) -> Result<bool> {
+    if saved.replayed_as.is_none() || saved.was_deferred() {
+        return Ok(false);
+    }
+    let found = read(copies, &[saved.number], &mut CountedJobs::default()).await?;
+    Ok(!found.presence.contains_key(&saved.number))
+}
+
 /// Returns the newest later copy that has the ID under which a job came back, and the same work.
 fn next_copy(copies: &Copies, saved: &SavedJob) -> Result<Option<SavedJob>> {
     let Some(id) = saved.replayed_as.clone() else { return Ok(None) };
@@ -97,12 +106,18 @@ fn next_copy(copies: &Copies, saved: &SavedJob) -> Result<Option<SavedJob>> {
         if later.number > saved.number
             && later.is_confirmed
             && later.copy.tie.is_none()
-            && later.copy.job.may_have_work_of(job)
+            && is_same_job(&later.copy.job, job, saved.replay_added_at)
         {
             return Ok(Some(later));
         }
     }
     Ok(None)
+}
+
+/// Returns whether a job with the right ID can be the one that brought `saved` back, which was created at `added_at` if that is known.
+fn is_same_job(found: &Job, saved: &Job, added_at: Option<i64>) -> bool {
+    let has_other_time = added_at.zip(found.added_at).is_some_and(|(recorded, found)| recorded != found);
+    !has_other_time && found.may_have_work_of(saved)
 }
 
 fn lookups(copies: &Copies, numbers: &[i64], found: &mut Found) -> Result<BTreeMap<QueueName, Lookups>> {
@@ -115,7 +130,7 @@ fn lookups(copies: &Copies, numbers: &[i64], found: &mut Found) -> Result<BTreeM
         let job = Job { queue: backend.queue_of_copy(&queue), ..saved.copy.job.truncated(0) };
         let lookups = queues.entry(queue).or_default();
         if let Some(id) = saved.replayed_as {
-            lookups.jobs.push(Job { id, ..job.clone() });
+            lookups.jobs.push(Job { id, added_at: saved.replay_added_at, ..job.clone() });
             lookups.meanings.push((number, Presence::BroughtBack));
         }
         // On bunqueue, each lookup counts toward the rate limit, so confirmed removals are checked only after a restart.
@@ -138,7 +153,7 @@ fn compare(backend: &Guarded, wanted: &Job, read: CopyRead, meaning: Presence) -
     if matches!(meaning, Presence::BroughtBack) {
         // Another job can have reused the ID.
         let has_other_key = matches!((&current.job.key, &wanted.key), (Some(key), Some(saved)) if key != saved);
-        return Ok((current.job.may_have_work_of(wanted) && !has_other_key).then_some(meaning));
+        return Ok((is_same_job(&current.job, wanted, wanted.added_at) && !has_other_key).then_some(meaning));
     }
     Ok(match backend.match_copy(wanted, &current) {
         CopyMatch::Same => Some(Presence::Original),

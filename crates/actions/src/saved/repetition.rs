@@ -111,9 +111,9 @@ impl Repetition {
             return format!("{} Its work may run twice.", self.reason);
         }
         let mut warning = format!(
-            "{} No job has that ID and payload now. If the server has lost it in a failover or restart, add it again. If it has run \
-             instead, its work will run twice.",
-            self.reason
+            "{} {}. If it was lost in a failover or restart, add it again. If it has run instead, its work will run twice.",
+            self.reason,
+            text::MISSING
         );
         if is_single {
             let flags = format!("--change {} --again", saved.change);
@@ -134,10 +134,11 @@ impl Repetition {
                 only_that_job(saved)
             ),
             Kind::Ambiguous => "If it is a different job, use `onceoverd replay` with `--again`.",
-            Kind::Missing => {
-                "No job has that ID and payload now, so it may have run. If the server has lost it in a failover or restart \
-                 instead, use `onceoverd replay` with `--again`, which also repeats any such job that has run."
-            }
+            Kind::Missing => &format!(
+                "{}, so it may have run. If it was lost in a failover or restart instead, use `onceoverd replay` with `--again`, \
+                 which also repeats any such job that has run.",
+                text::MISSING
+            ),
             Kind::RemovedAgain => "If the job is still needed, use the later copy.",
             Kind::BackAgain => "If that job was lost, use the later copy with `--again`.",
             _ if is_single => "To add it a second time, use `onceoverd replay` with `--again`.",

@@ -15,7 +15,7 @@ use onceover_views::text::words::{code, count, duration, plural};
 pub const UNVERIFIED: &str = "Cannot confirm that the copy comes from this server. The server may have restarted, or its address may now lead to another one.";
 pub const UNCONFIRMED: &str =
     "Onceover has no confirmation of the removal, so a worker may have run or edited the job instead.";
-const MAY_BE_LOST: &str = "A failover or a restart may have lost that job. If you bring it back again, the preview says whether it is missing.";
+pub(super) const MISSING: &str = "The server no longer has that job with this payload";
 /// The released keys that a list of activity entries describes.
 const SHOWN_KEYS_MAX: usize = 3;
 const ADVISED_ID_BYTES_MAX: usize = 200;
@@ -157,10 +157,8 @@ pub fn notes(saved: &SavedJob) -> Option<String> {
         (!saved.is_confirmed, UNCONFIRMED),
         (!saved.is_verified, UNVERIFIED),
     ];
-    let may_be_lost = saved.replayed_as.is_some() && (saved.has_new_node || !saved.is_verified);
-    let replayed = replayed(saved).map(|text| if may_be_lost { format!("{text} {MAY_BE_LOST}") } else { text });
     let facts = facts.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned());
-    joined(facts.chain(replayed).chain(saved.copy.tie.map(tie_refusal)))
+    joined(facts.chain(replayed(saved)).chain(saved.copy.tie.map(tie_refusal)))
 }
 
 /// Describes the owners and TTLs of the keys that an entry of the activity log has released.

@@ -28,7 +28,7 @@ const LOCK_WAIT: Duration = Duration::from_secs(10);
 /// Identifies the file and its format.
 const APPLICATION_ID: i64 = 0x4f53_4a31;
 
-/// The first format. See also [`migrate`].
+/// The first format. See also [`MIGRATIONS`].
 const SCHEMA: &str = "
 CREATE TABLE IF NOT EXISTS queues (
   number INTEGER PRIMARY KEY AUTOINCREMENT, address TEXT NOT NULL, db INTEGER NOT NULL, ids TEXT NOT NULL, prefix TEXT, name TEXT NOT NULL
@@ -45,6 +45,12 @@ CREATE INDEX IF NOT EXISTS jobs_by_age ON jobs (saved_at);
 -- The ranges of jobs.number whose removal has no known outcome. status: 'sent' until the server is checked, then 'present' or 'absent'.
 CREATE TABLE IF NOT EXISTS unconfirmed (low INTEGER PRIMARY KEY, high INTEGER NOT NULL, status TEXT NOT NULL);
 ";
+
+/// Each entry upgrades the format with its index to the next one.
+const MIGRATIONS: [&str; 2] = [
+    "ALTER TABLE jobs ADD is_bullmq INTEGER NOT NULL DEFAULT 0; PRAGMA user_version = 1",
+    "ALTER TABLE jobs ADD replay_added_at INTEGER; PRAGMA user_version = 2",
+];
 
 pub(super) type Fallible<T> = Result<T, Box<dyn std::error::Error>>;
 
@@ -252,16 +258,15 @@ fn open(path: Option<&Path>) -> Fallible<Connection> {
     Ok(connection)
 }
 
-/// Upgrades format 0 to 1, which earlier builds can still read and write.
 fn migrate(connection: &mut Connection) -> Fallible<()> {
-    if pragma(connection, "user_version")? > 0 {
+    if usize::try_from(pragma(connection, "user_version")?)? >= MIGRATIONS.len() {
         return Ok(());
     }
     let transaction = connection.transaction_with_behavior(TransactionBehavior::Immediate)?;
     // Another process may have been first.
-    if pragma(&transaction, "user_version")? == 0 {
-        transaction
-            .execute_batch("ALTER TABLE jobs ADD is_bullmq INTEGER NOT NULL DEFAULT 0; PRAGMA user_version = 1")?;
+    let format = usize::try_from(pragma(&transaction, "user_version")?)?;
+    for migration in MIGRATIONS.iter().skip(format) {
+        transaction.execute_batch(migration)?;
     }
     Ok(transaction.commit()?)
 }

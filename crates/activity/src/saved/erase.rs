@@ -39,17 +39,22 @@ impl Archive {
 fn relink(connection: &Connection, erased: &Selection) -> Fallible<()> {
     let condition = erased.condition();
     let mut find = connection.prepare(&format!(
-        "SELECT number, (
-           SELECT replayed_as FROM jobs WHERE {condition} AND id = earlier.replayed_as AND number > earlier.number
-             AND name = earlier.name AND data = earlier.data ORDER BY number DESC LIMIT 1
-         ) AS latest
-         FROM jobs AS earlier WHERE queue IN ({}) AND replayed_as IS NOT NULL AND NOT ({condition}) AND latest != replayed_as",
+        "WITH links AS (
+           SELECT number AS kept, (
+             SELECT number FROM jobs WHERE {condition} AND id = earlier.replayed_as AND number > earlier.number
+               AND name = earlier.name AND data = earlier.data AND coalesce(added_at = earlier.replay_added_at, TRUE)
+             ORDER BY number DESC LIMIT 1
+           ) AS latest
+           FROM jobs AS earlier WHERE queue IN ({}) AND replayed_as IS NOT NULL AND NOT ({condition})
+         )
+         SELECT kept, replayed_as, replay_added_at FROM links CROSS JOIN jobs ON number = latest WHERE replayed_as IS NOT NULL",
         erased.queue_numbers()
     ))?;
-    let links: Vec<(i64, String)> = find.query_map([], |row| row.try_into())?.collect::<Result<_, _>>()?;
+    let links: Vec<(i64, String, Option<i64>)> = find.query_map([], |row| row.try_into())?.collect::<Result<_, _>>()?;
     // An update rewrites the payload too, so each has its own commit, which keeps the write-ahead log short.
-    let mut update =
-        connection.prepare("UPDATE jobs SET replayed_as = ?2 WHERE number = ?1 AND replayed_as IS NOT NULL")?;
+    let mut update = connection.prepare(
+        "UPDATE jobs SET replayed_as = ?2, replay_added_at = ?3 WHERE number = ?1 AND replayed_as IS NOT NULL",
+    )?;
     for link in links {
         update.execute(link)?;
     }

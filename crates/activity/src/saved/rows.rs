@@ -14,7 +14,7 @@ const PAGE_ROWS_MAX: usize = 200;
 const UNSETTLED: &str = "status IN ('sent', 'present')";
 /// The columns after the number, queue, change and status.
 const COLUMNS: &str = "replays, replayed_as, id, name, state, key, attempts, priority, added_at, runs_at,
-  started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred, is_bullmq";
+  started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred, is_bullmq, replay_added_at";
 
 /// A queue that has copies. It appears once for each address and start of its server.
 #[derive(Clone, Debug)]
@@ -56,6 +56,8 @@ pub struct SavedJob {
     pub replays: i64,
     /// The job that the last replay created, if that was confirmed.
     pub replayed_as: Option<String>,
+    /// The creation time of that job, if it is known. After a failover, Redis can give the same ID to another job.
+    pub replay_added_at: Option<i64>,
 }
 
 impl SavedJob {
@@ -162,6 +164,7 @@ impl Selection {
             has_new_node: queue.has_new_node,
             replays: row.get(4)?,
             replayed_as: row.get(5)?,
+            replay_added_at: row.get(24)?,
         })
     }
 }
@@ -461,10 +464,10 @@ impl Archive {
     }
 
     /// Records the job that a claimed replay has created, or that it certainly created none. `saved` was read before the claim.
-    pub fn finish_claim(&self, saved: &SavedJob, created: Option<&str>) -> Result<(), String> {
-        let finish =
-            "UPDATE jobs SET replays = replays - (?1 IS NULL), replayed_as = coalesce(?1, ?2) WHERE number = ?3";
-        self.store
-            .read(|connection| Ok(connection.execute(finish, (created, &saved.replayed_as, saved.number)).map(drop)?))
+    pub fn finish_claim(&self, saved: &SavedJob, created: Option<&str>, added_at: Option<i64>) -> Result<(), String> {
+        let finish = "UPDATE jobs SET replays = replays - (?1 IS NULL), replayed_as = coalesce(?1, ?2),
+            replay_added_at = iif(?1 IS NULL, replay_added_at, ?3) WHERE number = ?4";
+        let values = (created, &saved.replayed_as, added_at, saved.number);
+        self.store.read(|connection| Ok(connection.execute(finish, values).map(drop)?))
     }
 }

@@ -7,7 +7,7 @@ use crate::transport::keyspace::Keyspace;
 use crate::transport::value::{list, number, text};
 use onceover_backend::batch_checks::once_per_batch;
 use onceover_backend::scripted::{loose_flag, loose_number, requested_id};
-use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind, interrupt};
+use onceover_backend::{AddRequest, AddResult, Error, ErrorKind, interrupt};
 use redis::{Pipeline, cmd};
 use serde_json::{Value as Json, json};
 
@@ -71,14 +71,14 @@ pub async fn add(
     // Bull reads this flag in JavaScript.
     let is_lifo = loose_flag(&options["lifo"]) && options["lifo"] != 0 && options["lifo"] != "";
     let ttl = loose_number(&options["debounce"]["ttl"]).filter(|ttl| *ttl >= 1.0).map(|ttl| (ttl as u64).to_string());
-    let (now, push, ttl) = (now.to_string(), if is_lifo { "RPUSH" } else { "LPUSH" }, ttl.unwrap_or_default());
-    let args = [id.as_str(), job.name, job.data, &stored, &now, &delay, &priority, push, job.key, &ttl];
+    let (timestamp, push, ttl) = (now.to_string(), if is_lifo { "RPUSH" } else { "LPUSH" }, ttl.unwrap_or_default());
+    let args = [id.as_str(), job.name, job.data, &stored, &timestamp, &delay, &priority, push, job.key, &ttl];
     let source = script::source(include_str!("scripts/add.lua"));
     loop {
         let response = crate::changes::script::run_add(conn, &source, &[keyspace.key("")], &args, request).await?;
         let [decision, id] = [0, 1].map(|index| list(&response).get(index).and_then(text).unwrap_or_default());
         if decision != "collision" {
-            return Ok(AddResult::new(Decision::parse(&decision), id));
+            return Ok(crate::changes::add::result(&decision, id, now));
         }
         if job.saved_state.is_none() {
             return Err(collision(&id));
