@@ -233,6 +233,7 @@ def test_failover_with_the_ui_open(stack, monkeypatch):
     new.reconnect()
     new("DEL", "bull:back:saved")
     contains(ui.ask("savedCopy", id="saved:2")["note"], "no longer has that job", "failover")
+    contains(onceoverd("jobs", watcher.url, "--queue", "back", "--removed", "--id", "saved")[2], "no longer has that job")
     same(new("EXISTS", "bull:removed:saved"), 0)
 
 

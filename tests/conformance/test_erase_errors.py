@@ -1,6 +1,7 @@
 """An erasure that an error stops says how many copies are gone."""
 import contextlib
 import sqlite3
+from pathlib import Path
 
 import pytest
 
@@ -12,7 +13,7 @@ pytestmark = pytest.mark.usefixtures("shared_files")
 STEP = 1000
 
 
-@pytest.fixture(autouse=True)
+@pytest.fixture
 def failing_file(broker):
     """Saves one copy more than a step erases, and makes the second step fail."""
     with broker.connect() as wire:
@@ -34,13 +35,19 @@ def check_report(message, summary):
     assert "no space" in entry["detail"] and summary not in entry["detail"]
 
 
-def test_command(broker):
+def test_command(broker, failing_file):
     done = run("jobs", "--port", broker.port, "--removed", "--erase", "--yes", code=1)
     check_report(done.stderr, "Erased 1,000 saved jobs")
 
 
 @pytest.mark.parametrize(("request_type", "summary"), [("eraseSavedJobs", "Erased 1,000 saved jobs"), ("clearLog", "Cleared the add log")])
-def test_ui(broker, request_type, summary):
+def test_ui(broker, failing_file, request_type, summary):
     result = broker.rpc({"type": request_type})
     assert not result["ok"]
     check_report(result["message"], summary)
+
+
+def test_the_log_is_cleared_although_the_copies_cannot_be_opened(broker):
+    Path(broker.activity_env["ONCEOVER_SAVED_JOBS"]).write_text("not a database")
+    contains(broker.rpc({"type": "clearLog"})["message"], "Cleared the add log", "Cannot use the saved jobs")
+    assert rows("activity")[0]["outcome"] == "partial"

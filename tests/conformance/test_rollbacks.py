@@ -3,7 +3,7 @@ import re
 
 import pytest
 
-from conformance.drivers import TOKEN
+from conformance.drivers import HOUR, TOKEN
 from conformance.test_saved_jobs import copies, in_queue, on, rows, run, undo
 from kit.assertions import contains
 from kit.proxy import Relay
@@ -106,6 +106,18 @@ def test_a_programs_job_with_the_same_id_and_payload_does_not_stand_for_a_lost_o
     assert t.server.add("q", {"v": 0}) == lost["job"]
     undo(output.rstrip() + " --again")
     assert waiting(t) == [0, 0]
+
+
+@on("bullmq")
+def test_a_lost_job_that_had_replaced_another_is_recognized(t):
+    t.server.add("q", {"v": 0}, key="k", replace=True, delay=HOUR)
+    output = run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes")).stderr
+    t.server.add("q", {"v": 1}, key="k", replace=True, delay=HOUR)
+    roll_back = snapshot(t)
+    [lost] = undo(output)
+    roll_back()
+    assert (lost["decision"], t.server.add("q", {"v": 0})) == ("replaced", lost["job"])
+    assert [row["decision"] for row in undo(output.rstrip() + " --again")] == ["replaced"]
 
 
 @on("bullmq")

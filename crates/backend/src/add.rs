@@ -184,7 +184,7 @@ pub struct AddResult {
     pub decision: Decision,
     /// The ID of the created or existing job.
     pub job: String,
-    /// The creation time that a new job was given, on servers whose generated IDs can be reused.
+    /// The creation time of the job, if the add has created one. Only servers whose generated IDs can be reused report it.
     pub added_at: Option<i64>,
     /// The add's number in the log and the explanation of its decision, if the broker is in this process.
     pub logged: Option<(u64, String)>,

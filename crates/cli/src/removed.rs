@@ -87,7 +87,7 @@ pub async fn find(
         && let Some(copy) = copies.newest()?
         && logged.iter().all(|detail| detail.job.added_at <= copy.copy.job.removed_at)
     {
-        let notes = saved::text::notes(&copy).into_iter().chain(saved::text::older_copies(archive, &copies.selection)?);
+        let notes = copies.notes(&copy).await.into_iter().chain(saved::text::older_copies(archive, &copies.selection)?);
         return Ok((vec![saved::detail(&copy)], joined(notes)));
     }
     // The log's records can be shown even if the copies cannot be read.

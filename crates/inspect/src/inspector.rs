@@ -333,7 +333,7 @@ impl Inspector {
             Request::BrokerAction(action) => {
                 let erases_copies = action == BrokerAction::ClearLog;
                 let result = self.change_broker(action, plan).await?;
-                if erases_copies { self.after_clearing_log(archive, result)? } else { result }
+                if erases_copies { self.after_clearing_log(archive, result) } else { result }
             }
             Request::Connection(_) => return Err(error(ApiErrorCode::BadRequest, "at: must be a server address")),
         };

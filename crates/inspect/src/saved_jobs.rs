@@ -85,18 +85,15 @@ impl Inspector {
     }
 
     /// Erases the local broker's copies with its add log. If that fails, the result still says that the log was cleared.
-    pub(crate) fn after_clearing_log(
-        &self,
-        archive: &Archive,
-        cleared: ActionResult,
-    ) -> Result<ActionResult, ApiError> {
-        let erased = self.erase_local_copies(archive)?;
-        let Some(error) = &erased.error else { return Ok(cleared) };
+    pub(crate) fn after_clearing_log(&self, archive: &Archive, cleared: ActionResult) -> ActionResult {
+        let erased =
+            self.erase_local_copies(archive).unwrap_or_else(|error| Erased { jobs: 0, error: Some(error.message) });
+        let Some(error) = &erased.error else { return cleared };
         let stop = format!("{} {error}", saved::text::erased(&erased));
         let message = format!("{} {stop}", cleared.message);
         let ending = Ending { is_detail_safe: true, ..Ending::new(onceover_activity::Outcome::Partial) };
         let ending = Some(ending.because(stop));
-        Ok(ActionResult { ending, ..refused(RefusalCode::NotPossible, message) })
+        ActionResult { ending, ..refused(RefusalCode::NotPossible, message) }
     }
 
     /// Erases the copies of the local broker's jobs, including those that a command has removed through a `redis://` address.
@@ -156,9 +153,7 @@ impl<'a> SavedSource<'a> {
                 SavedRequest::SavedCopy { id } => {
                     let copies = self.select(&id).await?;
                     let saved = require_copy(&copies)?;
-                    let mut detail = self.detail(&saved)?;
-                    detail.note = joined(detail.note.take().into_iter().chain(copies.loss_note(&saved).await));
-                    return Ok(Reply::Job(Box::new(detail)));
+                    return Ok(Reply::Job(Box::new(self.detail(&saved, copies.notes(&saved).await)?)));
                 }
                 SavedRequest::SavedCopyData { id } => {
                     return Ok(whole(self.find(&id).await?.copy.job.data.known_text().to_owned()));

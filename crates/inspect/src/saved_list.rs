@@ -249,7 +249,7 @@ impl<'a> SavedSource<'a> {
         }
     }
 
-    pub fn detail(self, saved: &SavedJob) -> Result<JobDetail, ApiError> {
+    pub fn detail(self, saved: &SavedJob, note: Option<String>) -> Result<JobDetail, ApiError> {
         let snapshot = self.rows()?.snapshot();
         let detail = saved::detail(saved);
         let queue = saved.copy.job.queue.id();
@@ -265,6 +265,6 @@ impl<'a> SavedSource<'a> {
             own_actions: vec![ActionStatus::new(Action::Replay, saved.copy.tie.map(text::tie_refusal))],
             detail,
         };
-        Ok(JobDetail { note: text::notes(saved), ..describe(opened, &snapshot) })
+        Ok(JobDetail { note, ..describe(opened, &snapshot) })
     }
 }

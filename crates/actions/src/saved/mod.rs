@@ -21,8 +21,12 @@ pub use send::failover_since_preview;
 use onceover_activity::saved::{Archive, SavedJob, SavedQueue, Selection, ServerKey};
 use onceover_backend::{BoxFuture, Error, ErrorKind, Guarded, Job, JobDetail, QueueName, QueueSystem, Result};
 use onceover_connect::ServerUrl;
+use onceover_views::text::plan::joined;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+/// A lookup reads the whole job, and an open drawer repeats it. For a larger job, only a preview looks.
+const LOSS_CHECK_BYTES_MAX: u64 = 64 * 1024;
 
 /// Converts an error of the file.
 pub fn storage(message: String) -> Error {
@@ -94,9 +98,14 @@ impl Copies {
         })
     }
 
+    /// Returns what a user must know about a copy, beyond its job.
+    pub async fn notes(&self, saved: &SavedJob) -> Option<String> {
+        joined(text::notes(saved).into_iter().chain(self.loss_note(saved).await))
+    }
+
     /// Says if a job that came back is missing on a server that may have lost writes. Returns `None` if the lookup fails.
-    pub async fn loss_note(&self, saved: &SavedJob) -> Option<String> {
-        if saved.is_verified && !saved.has_new_node {
+    async fn loss_note(&self, saved: &SavedJob) -> Option<String> {
+        if (saved.is_verified && !saved.has_new_node) || saved.copy.bytes() > LOSS_CHECK_BYTES_MAX {
             return None;
         }
         let is_missing = presence::is_missing(self, saved).await.ok()?;

@@ -112,7 +112,7 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
         Some(key) if report.is_deferred => deferred_id(key),
         _ => report.result.job.clone(),
     });
-    let added_at = sent.as_ref().ok().and_then(|report| report.result.added_at);
+    let added_at = sent.as_ref().ok().filter(|report| report.is_created).and_then(|report| report.result.added_at);
     let is_recorded = copies.archive.finish_claim(&saved, created.as_deref(), added_at).is_ok();
     let mut report = sent?;
     if !is_recorded {

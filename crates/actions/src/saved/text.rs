@@ -150,8 +150,8 @@ pub fn replayed_by(seq: u64) -> String {
     format!("Add #{seq} has already replayed the job.")
 }
 
-/// Returns what a user must know about a copy, beyond its job.
-pub fn notes(saved: &SavedJob) -> Option<String> {
+/// Returns the part of [`Copies::notes`](super::Copies::notes) that needs no request.
+pub(super) fn notes(saved: &SavedJob) -> Option<String> {
     let facts = [
         (saved.copy.is_deferred_add, "This deferred add had not become a job yet."),
         (!saved.is_confirmed, UNCONFIRMED),

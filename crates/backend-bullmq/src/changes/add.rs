@@ -282,20 +282,14 @@ pub async fn send(servers: &Servers, request: &AddRequest) -> Result<Option<AddR
         let response = script::run_add(conn, SCRIPT, &script_keys(keyspace, job.key, &owner), &args, request).await?;
         match &list(&response).iter().map(text).collect::<Vec<_>>()[..] {
             [Some(decision), Some(job)] if decision != "again" => {
-                return Ok(Some(result(decision, job.clone(), timestamp)));
+                let result = AddResult::new(Decision::parse(decision), job.clone());
+                return Ok(Some(AddResult { added_at: Some(timestamp), ..result }));
             }
             [_, Some(cause)] if cause == "stale" => return Ok(None),
             _ => {}
         }
     }
     Err(Error::new(ErrorKind::Other, "The job was not added because the key's owner kept changing. Try again."))
-}
-
-/// Converts the response to an add that was sent with `timestamp`.
-pub(super) fn result(decision: &str, job: String, timestamp: i64) -> AddResult {
-    let decision = Decision::parse(decision);
-    let added_at = (decision == Decision::Created).then_some(timestamp);
-    AddResult { added_at, ..AddResult::new(decision, job) }
 }
 
 /// Returns whether a ready BullMQ job joins the end of the waiting list although it has a priority. BullMQ 3 never reads the

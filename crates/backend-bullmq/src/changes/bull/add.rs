@@ -7,7 +7,7 @@ use crate::transport::keyspace::Keyspace;
 use crate::transport::value::{list, number, text};
 use onceover_backend::batch_checks::once_per_batch;
 use onceover_backend::scripted::{loose_flag, loose_number, requested_id};
-use onceover_backend::{AddRequest, AddResult, Error, ErrorKind, interrupt};
+use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind, interrupt};
 use redis::{Pipeline, cmd};
 use serde_json::{Value as Json, json};
 
@@ -78,7 +78,7 @@ pub async fn add(
         let response = crate::changes::script::run_add(conn, &source, &[keyspace.key("")], &args, request).await?;
         let [decision, id] = [0, 1].map(|index| list(&response).get(index).and_then(text).unwrap_or_default());
         if decision != "collision" {
-            return Ok(crate::changes::add::result(&decision, id, now));
+            return Ok(AddResult { added_at: Some(now), ..AddResult::new(Decision::parse(&decision), id) });
         }
         if job.saved_state.is_none() {
             return Err(collision(&id));
