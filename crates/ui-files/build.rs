@@ -109,14 +109,14 @@ fn npm(folder: &Path, args: &[&str]) -> io::Result<()> {
     let result = Command::new(NPM).args(args).current_dir(folder).output();
     let Output { status, stdout, stderr } = result.map_err(|error| {
         io::Error::other(format!(
-            "The page of Onceover is built with Node 20.19+, 22.12+ or 24+ (https://nodejs.org), but npm cannot be started: {error}.\n\
+            "The page of Onceover is built with Node 26 or newer (https://nodejs.org), but npm cannot be started: {error}.\n\
              Install Node, or set ONCEOVER_PAGE=none for a broker without a page."
         ))
     })?;
     if status.success() {
         return Ok(());
     }
-    let output = [stdout, stderr].map(|text| String::from_utf8_lossy(&text).into_owned()).concat();
+    let output = [stdout, stderr].map(String::from_utf8_lossy_owned).concat();
     Err(io::Error::other(format!("`npm {}` failed, which builds the page of Onceover:\n{output}", args.join(" "))))
 }
 

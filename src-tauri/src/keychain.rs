@@ -126,7 +126,8 @@ fn describe(error: Error) -> String {
 /// Reads the lock state of the default collection, which the keyring library does not expose.
 #[cfg(target_os = "linux")]
 fn is_locked() -> bool {
-    use gtk::glib::{ToVariant, Variant};
+    use gtk::glib::Variant;
+    use gtk::glib::variant::ToVariant;
 
     let reply = crate::session_bus::call(
         ("org.freedesktop.secrets", "/org/freedesktop/secrets/aliases/default"),

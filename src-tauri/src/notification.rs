@@ -14,7 +14,8 @@ pub fn show(title: &str, text: &str) {
 /// Calls the freedesktop.org service directly, because GNOME drops a `gio::Notification` from a program without a menu entry.
 #[cfg(target_os = "linux")]
 fn notify(title: &str, text: &str) -> Result<(), gtk::glib::Error> {
-    use gtk::glib::{ToVariant, VariantDict};
+    use gtk::glib::VariantDict;
+    use gtk::glib::variant::ToVariant;
 
     const SERVICE: &str = "org.freedesktop.Notifications";
     const PATH: &str = "/org/freedesktop/Notifications";

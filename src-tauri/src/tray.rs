@@ -75,7 +75,7 @@ fn create<R: Runtime>(app: &AppHandle<R>, id: &str) -> tauri::Result<()> {
 /// Returns whether a program on the desktop displays tray icons. GNOME has none without an extension.
 #[cfg(target_os = "linux")]
 fn has_host() -> bool {
-    use gtk::glib::ToVariant;
+    use gtk::glib::variant::ToVariant;
 
     let (bus, name) = ("org.freedesktop.DBus", ("org.kde.StatusNotifierWatcher",).to_variant());
     let has_owner = || crate::session_bus::call((bus, "/org/freedesktop/DBus"), (bus, "NameHasOwner"), &name);

@@ -20,9 +20,7 @@ REGISTRY = "registry+https://github.com/rust-lang/crates.io-index"
 # Say what is wrong with a package, but not that it endangers who uses it.
 NOTES = ("unmaintained", "notice")
 # Advisories that do not concern us, and why.
-EXCEPTIONS = {
-    "RUSTSEC-2024-0429": "glib 0.18 under GTK 3, which the window's library needs: the iterator that is unsound (VariantStrIter) is used by none of its callers here",
-}
+EXCEPTIONS = {}
 # Packages whose lock entry names no licence; each was looked up in its LICENSE file.
 LOOKED_UP = {"node_modules/svelte-toolbelt": "MIT"}
 # Licences under which code may be part of a program under MIT; MPL-2.0 asks only that its own files, which we do not change, stay open.

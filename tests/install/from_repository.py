@@ -20,9 +20,8 @@ def libraries():
     """Returns a target folder with links to the compiled dependencies. In the shared folder, Cargo would not rebuild our crates."""
     folder = os.path.join(TARGET, "install")
     shutil.rmtree(folder, ignore_errors=True)
-    ours = shutil.ignore_patterns("onceover*", "libonceover*")
-    for part in (".fingerprint", "build", "deps"):
-        shutil.copytree(os.path.join(TARGET, "debug", part), os.path.join(folder, "debug", part), copy_function=os.link, ignore=ours)
+    ours = shutil.ignore_patterns("onceover*")
+    shutil.copytree(os.path.join(TARGET, "debug", "build"), os.path.join(folder, "debug", "build"), copy_function=os.link, ignore=ours)
     return folder
 
 

@@ -34,7 +34,7 @@ def test_from_sources(tmp_path):
     os.makedirs(out)
     call("git", "checkout-index", f"--prefix={sources}/", "--", *call("git", "ls-files", "ui", "crates/ui-files/Cargo.toml").splitlines())
     before = sorted(os.listdir(os.path.join(sources, "ui")))
-    script = max(glob.glob(os.path.join(TARGET, "debug", "build", "onceover-ui-files-*", "build-script-build")), key=os.path.getmtime)
+    script = max(glob.glob(os.path.join(TARGET, "debug", "build", "onceover-ui-files", "*", "out", "build_script_build")), key=os.path.getmtime)
     call(script, env={**os.environ, "CARGO_MANIFEST_DIR": os.path.join(sources, "crates", "ui-files"), "OUT_DIR": out})
     with open(os.path.join(out, "page_files.rs"), encoding="utf-8") as table:
         contains(table.read(), '"/index.html"', '"/assets/index-')

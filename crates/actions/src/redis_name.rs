@@ -7,7 +7,7 @@ use onceover_views::text::words::code;
 pub fn parse(queue: &QueueName, text: &str) -> Option<String> {
     let queue = if queue.prefix.is_some() { queue } else { &QueueIdentity::parse(&queue.name).name };
     queue.prefix.as_ref()?;
-    let quoted = text.strip_prefix('"').and_then(|text| text.strip_suffix('"'));
+    let quoted = text.strip_circumfix('"', '"');
     let unescaped = quoted.or(text.contains("\\x").then_some(text)).and_then(unescape);
     let name = unescaped.as_deref().unwrap_or(text).strip_prefix(&format!("{queue}:"))?;
     Some(name.strip_prefix("de:").unwrap_or(name).to_owned()).filter(|name| !name.is_empty())

@@ -61,7 +61,7 @@ impl Link {
     pub async fn connect(&self) -> Result<Stream, Error> {
         let (host, port) =
             (self.url.host_str().unwrap_or_default(), self.url.port_or_known_default().unwrap_or_default());
-        let tls = Some(&self.tls).filter(|_| self.url.scheme() == "https");
+        let tls = (self.url.scheme() == "https").then_some(&self.tls);
         let (at, name) = (format!("{host}:{port}"), self.endpoint());
         Dial { at: &at, name: &name, tls, pinned: self.cert, plain_scheme: "http" }.connect().await
     }

@@ -20,7 +20,8 @@ pub enum Content {
 
 /// Returns the SHA-1 of a text in hexadecimal, which a Redis script can compute too.
 pub fn digest(text: &str) -> String {
-    format!("{:x}", Sha1::digest(text.as_bytes()))
+    let nibbles = Sha1::digest(text.as_bytes()).into_iter().flat_map(|byte| [byte >> 4, byte & 0x0f]);
+    nibbles.map(|nibble| char::from(b"0123456789abcdef"[usize::from(nibble)])).collect()
 }
 
 impl Content {

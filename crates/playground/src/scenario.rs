@@ -160,6 +160,6 @@ pub fn parse(text: &str) -> Result<Scenario, String> {
 /// Strips the byte order mark that editors add and the code fence that chat programs add.
 fn strip_wrapping(text: &str) -> &str {
     let text = text.trim_start_matches('\u{feff}').trim();
-    let fenced = text.strip_prefix("```").and_then(|text| text.strip_suffix("```"));
+    let fenced = text.strip_circumfix("```", "```");
     fenced.map_or(text, |inside| inside.trim_start_matches("json"))
 }

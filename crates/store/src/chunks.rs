@@ -8,7 +8,7 @@ use crate::CHUNK_BYTES;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::Blob;
 use onceover_engine::model::job_spec::Payload;
-use rusqlite::types::{ToSqlOutput, Type, Value, ValueRef};
+use rusqlite::types::{Type, ValueRef};
 use rusqlite::{Connection, OptionalExtension, params};
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, Hasher, RandomState};
@@ -73,19 +73,19 @@ impl ChunkStore {
     }
 
     /// Returns the `payload` column for a new job: the payload number if it is fully staged, otherwise its bytes or NULL.
-    pub(crate) fn bind<'b>(&mut self, job: Generation, data: &'b Blob) -> ToSqlOutput<'b> {
+    pub(crate) fn bind<'b>(&mut self, job: Generation, data: &'b Blob) -> ValueRef<'b> {
         let payload = match data {
             Blob::InMemory(payload) => payload,
-            Blob::Absent | Blob::OnDisk => return ToSqlOutput::Owned(Value::Null),
+            Blob::Absent | Blob::OnDisk => return ValueRef::Null,
         };
         let is_complete = |staged: &Staged| staged.is_same_payload(payload) && staged.written == payload.len();
         match self.staged.iter().position(is_complete) {
             Some(at) => {
                 let number = self.staged.swap_remove(at).number;
                 self.by_job.insert(job, number);
-                ToSqlOutput::Owned(Value::Integer(number))
+                ValueRef::Integer(number)
             }
-            None => ToSqlOutput::Borrowed(ValueRef::Blob(payload)),
+            None => ValueRef::Blob(payload),
         }
     }
 

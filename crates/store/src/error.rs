@@ -159,7 +159,8 @@ impl StoreError {
     pub(crate) fn from_sqlite(operation: &'static str, file: &Path, source: rusqlite::Error) -> StoreError {
         let file = file.to_owned();
         // SQLite reports no cause if it cannot write the WAL index, which it does only to allocate disk space.
-        let is_index_full = source.sqlite_error().is_some_and(|error| error.extended_code == SQLITE_IOERR_SHMSIZE);
+        let is_index_full =
+            source.sqlite_error().is_some_and(|error| error.extended_code.get() == SQLITE_IOERR_SHMSIZE);
         match source.sqlite_error_code() {
             _ if is_index_full => StoreError::Full { operation, file },
             Some(ErrorCode::DiskFull) => StoreError::Full { operation, file },

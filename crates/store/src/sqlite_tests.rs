@@ -203,7 +203,7 @@ const VICTIM: &str = "ONCEOVER_STORE_TEST_VICTIM";
 fn victim_of_the_kill_test() {
     let Some(file) = std::env::var_os(VICTIM) else { return };
     let mut store = SqliteStore::open(Path::new(&file)).unwrap();
-    for key in 1.. {
+    for key in 1..u64::MAX {
         add(&mut store, &plain_job(key), key % 8 == 0).unwrap();
         println!("\ncommitted {key}");
     }

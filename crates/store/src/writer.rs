@@ -14,7 +14,7 @@ use onceover_engine::model::rows::{Change, DependencyOutcome, DependencyRecord};
 use onceover_engine::model::schedule::Schedule;
 use onceover_engine::model::settings::{DlqConfig, GroupSettings, Limits, QueueSettings, Rate, StallConfig};
 use onceover_engine::model::webhook::Webhook;
-use rusqlite::types::{ToSql, ToSqlOutput, ValueRef};
+use rusqlite::types::{Assign, ToSql, ValueRef};
 use rusqlite::{CachedStatement, Connection, params};
 use serde::Serialize;
 use std::path::Path;
@@ -317,15 +317,6 @@ pub(crate) fn row_id(number: u64) -> i64 {
     i64::try_from(number).expect("numbers are given out one by one from 1, so they stay below 2^63")
 }
 
-/// JSON text in a buffer, bound without a copy.
-struct Json<'b>(&'b [u8]);
-
-impl ToSql for Json<'_> {
-    fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
-        Ok(ToSqlOutput::Borrowed(ValueRef::Text(self.0)))
-    }
-}
-
 /// A job ID as text, bound without an allocation.
 enum IdText<'i> {
     Uuid([u8; 36]),
@@ -342,19 +333,19 @@ impl IdText<'_> {
 }
 
 impl ToSql for IdText<'_> {
-    fn to_sql(&self) -> rusqlite::Result<ToSqlOutput<'_>> {
+    fn to_sql(&self, assign: Assign) -> rusqlite::Result<()> {
         let text = match self {
             IdText::Uuid(text) => ValueRef::Text(text),
             IdText::Text(text) => ValueRef::Text(text.as_bytes()),
         };
-        Ok(ToSqlOutput::Borrowed(text))
+        text.to_sql(assign)
     }
 }
 
-fn json<'b, T: Serialize>(buffer: &'b mut Vec<u8>, value: &T) -> Json<'b> {
+fn json<'b, T: Serialize>(buffer: &'b mut Vec<u8>, value: &T) -> ValueRef<'b> {
     buffer.clear();
     serde_json::to_writer(&mut *buffer, value).expect("rows have text keys only and memory takes every byte");
-    Json(buffer)
+    ValueRef::Text(buffer)
 }
 
 #[cfg(test)]

@@ -132,7 +132,6 @@ pub fn can_prompt() -> bool {
 /// Removes the progress line and returns the program's exit code: `code`, or 1 if results could not be written.
 ///
 /// A closed pipe is not an error, because a reader such as `head` closes it on purpose.
-#[must_use]
 pub fn finish(program: &str, code: u8) -> ExitCode {
     show_progress("");
     match STDOUT_ERROR.get().filter(|error| error.kind() != io::ErrorKind::BrokenPipe) {

@@ -56,6 +56,7 @@ impl TlsClient {
     /// Reads the files that the options name. A certificate for `host` is also accepted from other servers, because cluster nodes
     /// usually share one and announce only their IP addresses. The `pinned` certificate is accepted regardless of issuer and name.
     pub fn new(options: &TlsOptions, host: &str, pinned: Option<Fingerprint>) -> Result<TlsClient, OptionError> {
+        #[expect(deprecated, reason = "the broker uses ring too")]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let name = parse_name(options.sni.as_deref().unwrap_or(host))?;
         let trusted = match &options.cacert {

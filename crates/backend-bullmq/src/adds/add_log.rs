@@ -191,8 +191,8 @@ struct Record<'a>(&'a [Value]);
 
 impl Record<'_> {
     fn field(&self, name: &str) -> Option<&Value> {
-        let has_name = |pair: &&[Value]| matches!(&pair[0], Value::BulkString(found) if found == name.as_bytes());
-        self.0.chunks_exact(2).find(has_name).map(|pair| &pair[1])
+        let has_name = |pair: &&[Value; 2]| matches!(&pair[0], Value::BulkString(found) if found == name.as_bytes());
+        self.0.as_chunks::<2>().0.iter().find(has_name).map(|pair| &pair[1])
     }
 
     /// A number stands for a value of that many bytes, which was too large to record.

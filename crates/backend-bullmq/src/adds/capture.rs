@@ -109,7 +109,7 @@ impl CapturedAdd {
         let words = split_words(command);
         let fields = words.iter().position(|word| word == b"*").map_or(&[][..], |index| &words[index + 1..]);
         let field = |name: &str| {
-            let pair = fields.chunks_exact(2).find(|pair| pair[0] == name.as_bytes())?;
+            let pair = fields.as_chunks::<2>().0.iter().find(|pair| pair[0] == name.as_bytes())?;
             from_utf8(&pair[1]).ok().map(str::to_owned)
         };
         let (Some(event), Some(job)) = (field("event"), field("jobId")) else { return };

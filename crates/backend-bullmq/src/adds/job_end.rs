@@ -69,7 +69,7 @@ async fn read_error(conn: &Connection, keyspace: &Keyspace, (ms, seq): EntryId) 
     };
     let entries = conn.query_one(cmd("XRANGE").arg(&stream).arg(&id).arg(&id)).await?;
     let Some([_, fields]) = list(&entries).first().map(list) else { return Ok(None) };
-    let field = list(fields).chunks_exact(2).find(|pair| text(&pair[0]).as_deref() == Some("failedReason"));
+    let field = list(fields).as_chunks::<2>().0.iter().find(|pair| text(&pair[0]).as_deref() == Some("failedReason"));
     Ok(field.and_then(|pair| error_start(&pair[1])))
 }
 

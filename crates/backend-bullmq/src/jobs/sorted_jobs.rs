@@ -267,8 +267,8 @@ async fn read_timestamps(
 fn parse_local_range(reply: &Value) -> Range {
     let field = |index: usize| list(reply).get(index).unwrap_or(&Value::Nil);
     let length = number(field(0)).unwrap_or(0) as usize;
-    let entry = |row: &[Value]| Entry { id: row[0].clone(), score: text(&row[1]), added_at: number(&row[2]) };
-    let entries: Vec<Entry> = list(field(2)).chunks_exact(3).map(entry).collect();
+    let entry = |row: &[Value; 3]| Entry { id: row[0].clone(), score: text(&row[1]), added_at: number(&row[2]) };
+    let entries: Vec<Entry> = list(field(2)).as_chunks::<3>().0.iter().map(entry).collect();
     Range {
         length,
         is_last: length < LOCAL_RANGE_SIZE,

@@ -121,7 +121,7 @@ async fn read_info(conn: &Connection) -> Result<HashMap<String, String>, Error> 
 /// Returns the fields of `HELLO`, which every user may run since Redis 6, or none if it is unavailable.
 async fn read_hello(conn: &Connection) -> Result<HashMap<String, String>, Error> {
     let response = optional(conn, conn.command(&["HELLO", "2"]).await?)?;
-    Ok(list(&response).chunks_exact(2).filter_map(|pair| text(&pair[0]).zip(text(&pair[1]))).collect())
+    Ok(list(&response).as_chunks::<2>().0.iter().filter_map(|pair| text(&pair[0]).zip(text(&pair[1]))).collect())
 }
 
 fn optional(conn: &Connection, response: Value) -> Result<Value, Error> {

@@ -91,7 +91,7 @@ async fn masters(sentinel: &Connection) -> Result<Vec<Instance>, Error> {
 
 fn instances(response: &Value) -> Vec<Instance> {
     let instance = |fields: &Value| {
-        let field = |name| list(fields).chunks_exact(2).find(|pair| text(&pair[0]).as_deref() == Some(name));
+        let field = |name| list(fields).as_chunks::<2>().0.iter().find(|pair| text(&pair[0]).as_deref() == Some(name));
         let field = |name| text(&field(name)?[1]);
         Some(Instance {
             name: field("name")?,

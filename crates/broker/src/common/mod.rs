@@ -4,6 +4,7 @@ pub(crate) mod access;
 pub mod client;
 pub mod clock;
 pub mod config;
+pub(crate) mod crypto;
 pub(crate) mod error;
 pub(crate) mod explainer;
 pub mod limits;

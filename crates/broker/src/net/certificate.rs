@@ -131,13 +131,9 @@ pub fn warning(expires_at: SystemTime, now: SystemTime) -> Option<String> {
 
 /// Converts a file to UTF-8, removes the byte order mark, and trims each line.
 fn lines(file: &[u8]) -> Vec<u8> {
-    let wide = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
-        String::from_utf16_lossy(&units).into_bytes()
-    };
     let text = match file {
-        [0xff, 0xfe, rest @ ..] => Cow::Owned(wide(rest, u16::from_le_bytes)),
-        [0xfe, 0xff, rest @ ..] => Cow::Owned(wide(rest, u16::from_be_bytes)),
+        [0xff, 0xfe, rest @ ..] => Cow::Owned(String::from_utf16le_lossy(rest).into_bytes()),
+        [0xfe, 0xff, rest @ ..] => Cow::Owned(String::from_utf16be_lossy(rest).into_bytes()),
         [0xef, 0xbb, 0xbf, rest @ ..] => Cow::Borrowed(rest),
         all => Cow::Borrowed(all),
     };

@@ -171,7 +171,7 @@ mod linux {
     /// Returns the inodes of a process's open sockets, or an empty list if access is denied.
     pub fn sockets(pid: u32) -> Vec<u64> {
         let Ok(entries) = fs::read_dir(format!("/proc/{pid}/fd")) else { return Vec::new() };
-        let inode = |target: &str| target.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok();
+        let inode = |target: &str| target.strip_circumfix("socket:[", ']')?.parse().ok();
         entries.filter_map(|entry| inode(fs::read_link(entry.ok()?.path()).ok()?.to_str()?)).collect()
     }
 

@@ -5,6 +5,7 @@
 
 use crate::common::client::Problem;
 use crate::common::config::TlsFiles;
+use crate::common::crypto;
 use crate::common::error::TlsError;
 use crate::common::limits::{HANDSHAKE_TIMEOUT, PROBLEM_FRAME_BYTES_MAX};
 use crate::net::certificate::{self, Certificate, CertifiedKey, PemFiles};
@@ -15,7 +16,6 @@ use std::time::{Duration, SystemTime};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::{AlertDescription, Error, ServerConfig};
 use tokio_rustls::server::TlsStream;
 
@@ -147,7 +147,7 @@ pub fn check(files: &TlsFiles) -> Result<(), TlsError> {
 /// Returns the acceptor for a certificate, and the certificate's expiry time.
 fn acceptor(files: &TlsFiles, content: &PemFiles) -> Result<(TlsAcceptor, SystemTime), TlsError> {
     let CertifiedKey { certs, key, expires_at } = content.parse(files)?;
-    let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let config = ServerConfig::builder_with_provider(crypto::provider())
         .with_safe_default_protocol_versions()
         .and_then(|versions| versions.with_no_client_auth().with_single_cert(certs, key));
     let (cert, key) = (files.cert.clone(), files.key.clone());

@@ -65,7 +65,7 @@ impl EventFeed {
     #[must_use]
     pub fn stream(&self, max: usize) -> Option<Stream> {
         let more = |open| (open < max).then_some(open + 1);
-        let opened = self.streams.fetch_update(Ordering::Relaxed, Ordering::Relaxed, more);
+        let opened = self.streams.try_update(Ordering::Relaxed, Ordering::Relaxed, more);
         opened.ok()?;
         let number = self.total_streams.fetch_add(1, Ordering::Relaxed) + 1;
         Some(Stream { number, open: Arc::clone(&self.streams) })

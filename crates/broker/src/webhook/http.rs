@@ -2,6 +2,7 @@
 //!
 //! Redirects are not followed and proxies are not used, so the request goes only to the address that was validated.
 
+use crate::common::crypto;
 use crate::common::limits::WEBHOOK_TIMEOUT;
 use crate::webhook::body::SignedRequest;
 use crate::webhook::delivery::{Once, once};
@@ -17,7 +18,6 @@ use std::time::{Duration, SystemTime};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 use url::{Host, Url};
@@ -179,7 +179,7 @@ fn client_config() -> Result<Arc<ClientConfig>, String> {
     if roots.is_empty() {
         return Err("no trusted CA certificates were found on this system".to_owned());
     }
-    let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+    let config = ClientConfig::builder_with_provider(crypto::provider())
         .with_safe_default_protocol_versions()
         .map_err(|error| error.to_string())?;
     Ok(Arc::new(config.with_root_certificates(roots).with_no_client_auth()))

@@ -49,6 +49,7 @@ impl Harness {
         version: &'static SupportedProtocolVersion,
         roots: RootCertStore,
     ) -> StreamOwned<ClientConnection, TcpStream> {
+        #[expect(deprecated, reason = "the broker uses ring too")]
         let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_protocol_versions(&[version])
             .unwrap()

@@ -148,7 +148,7 @@ pub fn job_detail(mut detail: JobDetail, change: Option<&str>) -> Response {
     let hint = format!(
         "\nLarge values are truncated or not loaded. `onceoverd jobs ADDRESS --queue QUEUE --id ID{removed}` prints them in full."
     );
-    Ok(String::from_utf8_lossy(&text).into_owned() + if is_complete { "" } else { &hint })
+    Ok(String::from_utf8_lossy_owned(text) + if is_complete { "" } else { &hint })
 }
 
 fn truncated(mut text: String, max_bytes: usize) -> String {

@@ -172,7 +172,7 @@ pub(super) fn host_port(text: &str) -> Result<HostPort, AddressError> {
         None => (text, None),
     };
     let is_name = !host.is_empty() && host.chars().all(|c| c.is_alphanumeric() || matches!(c, '.' | '-' | '_'));
-    let ipv6 = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
+    let ipv6 = host.strip_circumfix('[', ']');
     let host = ipv6.filter(|ip| ip.parse::<Ipv6Addr>().is_ok()).or(is_name.then_some(host));
     Ok(HostPort { host: host.ok_or(AddressError::Host)?.to_owned(), port })
 }

@@ -51,7 +51,7 @@ impl FaultCount {
     /// Uses up one occurrence. Returns false if none is left.
     #[must_use]
     pub fn take(&self) -> bool {
-        self.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |count| count.checked_sub(1)).is_ok()
+        self.0.try_update(Ordering::Relaxed, Ordering::Relaxed, |count| count.checked_sub(1)).is_ok()
     }
 }
 

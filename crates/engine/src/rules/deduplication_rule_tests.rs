@@ -171,7 +171,7 @@ fn dry_run_rules_change_no_response_and_log_their_decision() {
     for seed in 0..200 {
         let until_done = seed % 2 == 0;
         let dry_rule = DeduplicationRule {
-            ttl: Some(Millis(MINUTE)).filter(|_| !until_done),
+            ttl: (!until_done).then_some(Millis(MINUTE)),
             extend: seed % 4 == 1,
             replace: seed % 3 == 1 && seed % 4 != 1,
             dry_run: true,

@@ -261,7 +261,7 @@ impl Engine {
                     None
                 }
                 Availability::Closed => None,
-                Availability::Until(at) => Some(at).filter(|_| has_waiter),
+                Availability::Until(at) => has_waiter.then_some(at),
             };
             assert_eq!(queue.limiter.refill_at, refill_at, "who waits for a token is looked at when it is there");
             self.check_groups(queue, now);

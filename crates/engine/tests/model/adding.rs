@@ -68,7 +68,7 @@ impl fmt::Display for AddStep {
         self.parent.iter().try_for_each(|parent| write!(out, "{parent}"))?;
         self.children.iter().try_for_each(|label| write!(out, " child={label}"))?;
         let policy = POLICIES.iter().find(|(policy, _)| *policy == self.policy).expect("every policy has a text").1;
-        option(out, "policy", Some(policy).filter(|_| self.policy != Policy::Keep))
+        option(out, "policy", (self.policy != Policy::Keep).then_some(policy))
     }
 }
 

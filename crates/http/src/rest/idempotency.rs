@@ -27,7 +27,7 @@ impl IdempotencyKey {
         };
         let text = std::str::from_utf8(value.as_bytes()).map_err(|_| format!("The {HEADER} header must be UTF-8"))?;
         // The IETF draft puts the value in quotes. Most clients do not.
-        match text.strip_prefix('"').and_then(|text| text.strip_suffix('"')).unwrap_or(text) {
+        match text.strip_circumfix('"', '"').unwrap_or(text) {
             "" => Err(format!("The {HEADER} header is empty")),
             _ if values.next().is_some() => Err(format!("The request has more than one {HEADER} header")),
             key => Ok(IdempotencyKey(Some(key.to_owned()))),

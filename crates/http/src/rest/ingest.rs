@@ -27,7 +27,7 @@ pub const QUERY: &[&str] = &["name", "token"];
 /// Returns whether a request is for this route and has one of the broker's tokens in its URL. False if the broker has none.
 pub fn has_url_token(rest: &Rest, request: &Request) -> bool {
     let uri = request.uri();
-    let queue = uri.path().strip_prefix("/queues/").and_then(|path| path.strip_suffix("/ingest"));
+    let queue = uri.path().strip_circumfix("/queues/", "/ingest");
     if request.method() != Method::POST
         || queue.is_none_or(|queue| queue.contains('/'))
         || rest.broker.accepts_token(None)

@@ -235,7 +235,7 @@ fn add(context: &mut Context, args: Args) -> Outcome {
 }
 
 fn add_pairs(context: &mut Context, name: &[u8], pairs: Args, options: AddOptions) -> Outcome {
-    let pairs = pairs.chunks_exact(2).map(|pair| Ok((number::float(pair[0])?, pair[1])));
+    let pairs = pairs.as_chunks().0.iter().map(|&[score, member]| Ok((number::float(score)?, member)));
     let pairs: Vec<(f64, &[u8])> = pairs.collect::<Result<_, Error>>()?;
     context.edit(name, |set: &mut SortedSet, log| {
         let (mut count, mut last) = (0, Reply::Nil);

@@ -203,7 +203,7 @@ fn removal(mut data: Data<'_>, job: &[u8]) -> JobStep {
 
 /// Returns a field's value among the alternating names and values of `HSET`.
 fn field<'a>(fields: &[&'a [u8]], name: &[u8]) -> Option<&'a [u8]> {
-    fields.chunks_exact(2).find(|pair| pair[0] == name).map(|pair| pair[1])
+    fields.as_chunks().0.iter().find(|[field, _]| *field == name).map(|&[_, value]| value)
 }
 
 /// Converts enough of a text for the add log to notice that it is too long.

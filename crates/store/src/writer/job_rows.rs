@@ -3,7 +3,7 @@
 //! Every written column slows down an add, and most jobs need only a few. So the common cases have their own statements, which omit columns
 //! with default values.
 
-use super::{DELETE_RESULT, IdText, Json, PUT_RESULT, WRITE, Writer, json, row_id};
+use super::{DELETE_RESULT, IdText, PUT_RESULT, WRITE, Writer, json, row_id};
 use crate::error::StoreError;
 use onceover_engine::model::ids::Generation;
 use onceover_engine::model::job::{Blob, Extra, Job, StoredState, TimelineEntry};
@@ -11,6 +11,7 @@ use onceover_engine::model::job_spec::JobSpec;
 use onceover_engine::model::job_state::JobState;
 use onceover_engine::time::Timestamp;
 use rusqlite::params;
+use rusqlite::types::ValueRef;
 use std::sync::Arc;
 
 /// Not `INSERT OR REPLACE`, because a duplicate generation is an error.
@@ -64,12 +65,12 @@ pub(super) struct SpecJsonCache {
 }
 
 impl SpecJsonCache {
-    fn of(&mut self, spec: &Arc<JobSpec>) -> Json<'_> {
+    fn of(&mut self, spec: &Arc<JobSpec>) -> ValueRef<'_> {
         let at = match self.entries.iter().position(|(of, _)| Arc::ptr_eq(of, spec)) {
             Some(at) => at,
             None => self.write(spec),
         };
-        Json(&self.entries[at].1)
+        ValueRef::Text(&self.entries[at].1)
     }
 
     /// Serializes and caches a spec, and returns its index in `entries`.

@@ -154,9 +154,9 @@ pub fn find<T>(payload: &[u8], needle: &Needle, on_match: impl FnOnce(&[u8]) -> 
             Token::Float(value) if needle.can_be_in_number => {
                 match_number(&mut digits, format_args!("{value}"), needle)
             }
-            Token::Bool(true) => Some(&b"true"[..]).filter(|_| needle.lower == "true"),
-            Token::Bool(false) => Some(&b"false"[..]).filter(|_| needle.lower == "false"),
-            Token::Nil => Some(&b"null"[..]).filter(|_| needle.lower == "null"),
+            Token::Bool(true) => (needle.lower == "true").then_some(&b"true"[..]),
+            Token::Bool(false) => (needle.lower == "false").then_some(&b"false"[..]),
+            Token::Nil => (needle.lower == "null").then_some(&b"null"[..]),
             Token::Int(_) | Token::Float(_) => None,
             Token::Bin(_) | Token::Ext(..) | Token::Array(_) | Token::Map(_) => None,
         };

@@ -28,7 +28,7 @@ pub fn save(fields: &Fields<'_>, ctx: &mut DecodeContext) -> Result<Request> {
     let (timing, also_every) = timing(fields, timezone)?;
     let limit = fields.integer(&n::SCHEDULE_LIMIT)?;
     let prevent_overlap = fields.flag("preventOverlap")?;
-    let own_key = Some(overlap_key(&name)).filter(|_| prevent_overlap.unwrap_or(true));
+    let own_key = prevent_overlap.unwrap_or(true).then(|| overlap_key(&name));
     let (dedup_key, dedup) = add::dedup(fields, data.as_deref(), &long, own_key.as_deref(), &mut Nested::default())?;
     let is_own = dedup_key.is_some() && dedup_key.as_deref() == own_key.as_deref();
     let drop_if_lost = is_own && fields.ident("uniqueKey")?.is_none();

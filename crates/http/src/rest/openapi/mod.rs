@@ -169,7 +169,7 @@ fn add() -> Value {
 }
 
 fn in_path(path: &str) -> impl Iterator<Item = &str> {
-    path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'))
+    path.split('/').filter_map(|part| part.strip_circumfix('{', '}'))
 }
 
 fn parameters(path: &str, query: &[&str], adds_jobs: bool) -> Vec<Value> {

@@ -138,7 +138,7 @@ impl Adviser<'_> {
             }
         };
         let trial = Trial { replace: Some(true), ..self.trial() };
-        Advice { text: format!("{goal}, {change}. {cost}"), trial: Some(trial).filter(|_| !self.has_rule_key()) }
+        Advice { text: format!("{goal}, {change}. {cost}"), trial: (!self.has_rule_key()).then_some(trial) }
     }
 
     fn use_newest_payload(&self, state: JobState) -> Advice {
