@@ -1,12 +1,12 @@
 # The broker without a window, in an image of its own. docs/install.md, "In a container", says how to run it.
-FROM docker.io/library/node:22-slim AS page
+FROM docker.io/library/node:26-slim AS page
 WORKDIR /ui
 COPY ui/package.json ui/package-lock.json ./
 RUN npm ci --omit=dev --no-audit --no-fund
 COPY ui ./
 RUN npm run build
 
-FROM docker.io/library/rust:1.95-bookworm AS program
+FROM docker.io/library/rust:1.100-bookworm AS program
 WORKDIR /source
 COPY . .
 COPY --from=page /ui/dist ui/dist

@@ -19,7 +19,7 @@ pytest_plugins = ["suite.recording"]
 
 # With this variable, Node parses all CA certificates at every start, which takes three times as long as the start itself.
 NODE_CERTIFICATES = os.environ.pop("NODE_EXTRA_CA_CERTS", None)
-# Node 22 and newer, including the copy that Playwright starts, keep compiled scripts here.
+# Node, including the copy that Playwright starts, keeps compiled scripts here.
 os.environ["NODE_COMPILE_CACHE"] = os.path.join(TARGET, "node-cache")
 os.environ.update(BARE_ENV)
 FAILED = pytest.StashKey[bool]()

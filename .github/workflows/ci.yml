@@ -18,10 +18,10 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
-          node-version: 22
+          node-version: 26
       - name: Install the toolchain in rust-toolchain.toml
         run: rustup toolchain install
       - uses: Swatinem/rust-cache@v2
@@ -29,7 +29,7 @@ jobs:
           cache-on-failure: true
       - run: make test
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: screenshots-${{ matrix.os }}
           path: target/browser
@@ -39,13 +39,13 @@ jobs:
     timeout-minutes: 90
     # The extended tests need permission to create namespaces, and IPv6 loopback.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --init --privileged --shm-size 1g --sysctl net.ipv6.conf.lo.disable_ipv6=0
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
-          node-version: 22
+          node-version: 26
       - name: Let Git read the checkout, which belongs to another user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: Swatinem/rust-cache@v2
@@ -54,7 +54,7 @@ jobs:
       - name: All tests
         run: .ci/run
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: test-logs
           path: |
@@ -91,10 +91,10 @@ jobs:
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Keep the line endings of shell scripts
         run: git config --global core.autocrlf false
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
-          node-version: 22
+          node-version: 26
       - name: Check that the tag matches the version
         run: |
           grep -qxF "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml ||
@@ -104,7 +104,7 @@ jobs:
       - if: runner.os == 'Windows'
         run: choco install make --no-progress
       - run: make package
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: bundle-${{ runner.os }}-${{ runner.arch }}
           if-no-files-found: error
@@ -121,11 +121,11 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
-          node-version: 22
-      - uses: actions/download-artifact@v4
+          node-version: 26
+      - uses: actions/download-artifact@v8
         with:
           pattern: bundle-*
           path: bundles
@@ -136,8 +136,8 @@ jobs:
           cp tests/install/smoke.test.mjs project
           cd project
           npm init --yes
-          npm install --package-lock-only ./release/*.tgz bullmq@6 ioredis@5
-      - uses: actions/upload-artifact@v4
+          npm install --package-lock-only ./release/*.tgz bullmq@6 ioredis@6
+      - uses: actions/upload-artifact@v7
         with:
           name: project
           path: project
@@ -151,10 +151,10 @@ jobs:
     runs-on: ${{ matrix.os }}
     timeout-minutes: 15
     steps:
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
-          node-version: 22
-      - uses: actions/download-artifact@v4
+          node-version: 26
+      - uses: actions/download-artifact@v8
         with:
           name: project
       - run: npm ci --ignore-scripts
@@ -168,7 +168,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: project
       - name: Attach the packages and checksums to a draft release

@@ -16,7 +16,7 @@ services:
       - queues:/data
 
   app:
-    image: node:22-slim
+    image: node:26-slim
     working_dir: /app
     command: sh -c "npm install bullmq ioredis && node app.cjs"
     environment:

@@ -30,8 +30,9 @@ def test_colliding_job_id(shared_bullmq, job_id, command):
     shared_bullmq.ask("send", "bullmq5", "bull", "healthy", options=KEY)
     lose_owner(redis, "healthy")
     shared_bullmq.ask("send", "bullmq5", "bull", "healthy")
+    # BullMQ 6.9 rejects these IDs, but a queue can still have such a job from an older version.
+    shared_bullmq.ask("attempt", "bullmq5", "bull", "odd", options={"jobId": job_id})
     redis("HSET", "bull:odd:meta", "version", "bullmq:6.7.12")
-    shared_bullmq.ask("attempt", "bullmq6", "bull", "odd", options={"jobId": job_id})
     for name in ("keys", "queues", "jobs", "adds"):
         _, out, said = onceoverd(name, redis.url, "--json")
         assert '"healthy"' in out and "WRONGTYPE" not in said and '"page:42"' not in out, (name, out, said)

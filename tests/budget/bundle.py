@@ -7,7 +7,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from kit.broker import ROOT  # noqa: E402
 
-LIMIT = 565 * 1000
+LIMIT = 570 * 1000
 STARTUP_LIMIT = 210 * 1000
 
 

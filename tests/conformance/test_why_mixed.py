@@ -108,7 +108,8 @@ def test_odd_job_ids(shared, library):
 
 
 def test_key_that_collides_with_a_job(shared):
-    assert shared.add("bullmq6", "pages", jobId="de:page:42")
+    assert not shared.add("bullmq6", "pages", jobId="de:page:42")
+    assert shared.add("bullmq5", "pages", jobId="de:page:42")
     [why] = rows("why", shared.redis.url, "--queue", "pages", "page:42")
     same((why["blocked"], shared.add("bullmq6", "pages", "page:42")), (True, False))
     same(onceoverd(*shlex.split(why["fixes"][0]["command"])[1:], "--yes")[0], 0)

@@ -23,7 +23,7 @@ RUNNERS = {
 YARN_1, YARN_4 = f"node {FRAMEWORK_MODULES}/yarn/bin/yarn.js", f"node {FRAMEWORK_MODULES}/berry/bin/yarn.js"
 # How each package manager installs a tarball, and runs Node.
 MANAGERS = {
-    "pnpm": (f"node {FRAMEWORK_MODULES}/pnpm/bin/pnpm.cjs add --save-dev ", "node"),
+    "pnpm": (f"{FRAMEWORK_MODULES}/.bin/pnpm add --save-dev ", "node"),
     "yarn-1": (f"{YARN_1} add --offline --dev ", "node"),
     "yarn-4": (f"YARN_ENABLE_NETWORK=0 YARN_ENABLE_TELEMETRY=0 {YARN_4} add --dev ", f"{YARN_4} node"),
     "bun": ("bun add --dev ", "bun"),

@@ -28,7 +28,7 @@ class Machine:
             (self.clone / folder / "package-lock.json").touch()
         for file in ROOT.glob("tests/requirements*.txt"):
             shutil.copy(file, self.clone / "tests")
-        programs = {"node": "echo v22.12.0", "uname": "echo Linux", "id": "echo 1000", "sudo": '"$@"', "python3": PYTHON}
+        programs = {"node": "echo v26.0.0", "uname": "echo Linux", "id": "echo 1000", "sudo": '"$@"', "python3": PYTHON}
         for name, script in (dict.fromkeys("cargo npm cc c++ pkg-config git openssl".split(), "") | programs).items():
             self.add(name, script)
         for name in SHELL_TOOLS.split():

@@ -1,4 +1,4 @@
-"""`scripts/setup` accepts exactly the Node versions that can build the UI."""
+"""`scripts/setup` and the packages require the same Node versions, and the UI's build tools support them."""
 import json
 from pathlib import Path
 
@@ -6,7 +6,7 @@ import pytest
 from semantic_version import NpmSpec, Version
 
 ROOT = Path(__file__).resolve().parents[2]
-VERSIONS = ["18.20.8", "20.2.0", "20.18.3", "20.19.0", "20.20.2", "21.7.3", "22.2.0", "22.11.0", "22.12.0", "22.21.1", "23.11.1", "24.0.0", "30.1.0"]
+IS_SUPPORTED = {"20.19.0": False, "24.15.0": False, "25.9.0": False, "26.0.0": True, "27.1.0": True, "30.1.0": True}
 
 
 def build_tools_support(version):
@@ -17,12 +17,14 @@ def build_tools_support(version):
     return all(Version(version) in NpmSpec(allowed) for allowed in ranges)
 
 
-@pytest.mark.parametrize("version", VERSIONS)
-def test_setup_and_the_manifest_agree_with_the_build_tools(version, machine):
+@pytest.mark.parametrize(("version", "is_supported"), IS_SUPPORTED.items())
+def test_setup_and_the_manifests_agree_with_the_build_tools(version, is_supported, machine):
     machine.add("node", f"echo v{version}")
     done = machine.run("setup", "npm")
 
-    is_supported = build_tools_support(version)
     assert (done.returncode == 0) == is_supported, done.stderr
-    assert (f"Node v{version} cannot build the UI" in done.stderr) != is_supported
-    assert (Version(version) in NpmSpec(json.loads((ROOT / "ui/package.json").read_text())["engines"]["node"])) == is_supported
+    assert (f"Node v{version} is too old. Install Node 26 or newer" in done.stderr) != is_supported
+    for folder in ("ui", "packaging/npm", "examples"):
+        required = json.loads((ROOT / folder / "package.json").read_text())["engines"]["node"]
+        assert (Version(version) in NpmSpec(required)) == is_supported, folder
+    assert build_tools_support(version) or not is_supported

@@ -15,18 +15,11 @@ test('fake timers', (t) => {
 
 test('MSW', async (t) => {
   const server = setupServer();
-  server.listen({ onUnhandledRequest: 'error' });
+  server.listen({ onUnhandledFrame: 'error' });
   t.after(() => server.close());
   await assert.rejects(fetch(`${broker.httpUrl}/health`));
   await retry(broker);
 });
-
-// nock 15 needs this function of Node 22.
-Promise.withResolvers ??= () => {
-  const result = {};
-  result.promise = new Promise((resolve, reject) => Object.assign(result, { resolve, reject }));
-  return result;
-};
 
 // nock 14 replaces `node:http`, and nock 15 inspects every socket.
 for (const name of ['nock', 'nock15']) {

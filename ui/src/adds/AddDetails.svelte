@@ -67,9 +67,9 @@
 <Drawer label="Add {seq}" testid="adds" {onclose}>
   {#snippet title()}
     {#if add}Add at
-      <time class="num" title={momentTitle(add.row.at)}
-        >{clock(add.row.at, add.now, settings.times === 'utc', true)}</time
-      >
+      <time class="num" title={momentTitle(add.row.at)}>
+        {clock(add.row.at, add.now, settings.times === 'utc', true)}
+      </time>
       <InQueue queue={add.row.queue} />{:else}Add #{seq}{/if}
   {/snippet}
 

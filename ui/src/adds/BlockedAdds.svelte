@@ -44,8 +44,10 @@
         class:primary={isHighlighted}
         type="button"
         data-testid="{testid}.replay"
-        onclick={() => (recovery.pending = { adds })}>Replay…</button
+        onclick={() => (recovery.pending = { adds })}
       >
+        Replay…
+      </button>
     {/if}
   </p>
 {/if}

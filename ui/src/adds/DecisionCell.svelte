@@ -21,8 +21,9 @@
   title={plainText(row.why)}
   data-testid="adds.sentence"
 >
-  {#if row.fault}<span class="badge tone-warn" title="Injected fault" data-testid="adds.fault">Fault: {row.fault}</span
-    >{/if}
+  {#if row.fault}<span class="badge tone-warn" title="Injected fault" data-testid="adds.fault">
+      Fault: {row.fault}
+    </span>{/if}
   {#if word}<b class="toned tone-{toneOf(row)}">{word}</b>{/if}{#if lines > 1 || sentence.includes('`')}<Sentence
       text={sentence.slice(word.length)}
     />{:else}{sentence.slice(word.length)}{/if}

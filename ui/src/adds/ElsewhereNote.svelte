@@ -28,8 +28,10 @@
       class="btn small push"
       type="button"
       data-testid="adds.closely.stop"
-      onclick={() => void act({ type: 'watch', forMs: null })}>Stop</button
+      onclick={() => void act({ type: 'watch', forMs: null })}
     >
+      Stop
+    </button>
   </p>
 {:else if place && at && !isProduction(at) && (place.unknown || place.closely)}
   <p class="line t2" data-testid="adds.unknown">
@@ -40,8 +42,10 @@
         type="button"
         title="Show the client of each add and the payloads of duplicates"
         data-testid="adds.closely.ask"
-        onclick={() => (asks = true)}>Live capture…</button
+        onclick={() => (asks = true)}
       >
+        Live capture…
+      </button>
     {/if}
   </p>
 {/if}

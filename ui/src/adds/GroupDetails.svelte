@@ -62,8 +62,10 @@
       class="btn primary"
       type="button"
       data-testid="adds.group.list"
-      onclick={() => setParams({ within: String(group), open: '' }, true)}>Show as list</button
+      onclick={() => setParams({ within: String(group), open: '' }, true)}
     >
+      Show as list
+    </button>
     <hr />
     <h3>Individual adds</h3>
     <AddList {rows} />

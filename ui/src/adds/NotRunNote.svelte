@@ -32,17 +32,20 @@
     <p>
       <span>{chip === 'notRun' && total === 0 ? 'Payloads that never ran appear here.' : kind.text}</span>
       {#each KINDS.filter(({ id }) => id !== chip && counts?.[id]) as { id, label } (id)}
-        <button class="link num" type="button" data-testid="adds.notRun.{id}" onclick={() => setParams({ chip: id })}
-          >{count(counts?.[id] ?? 0)} {label}</button
-        >
+        <button class="link num" type="button" data-testid="adds.notRun.{id}" onclick={() => setParams({ chip: id })}>
+          {count(counts?.[id] ?? 0)}
+          {label}
+        </button>
       {/each}
       {#if chip === 'notRun' && total > 0 && !live.readOnly}
         <button
           class="btn small primary push"
           type="button"
           data-testid="adds.notRun.replay"
-          onclick={() => (recovery.pending = { adds: listedAdds() })}>Replay all…</button
+          onclick={() => (recovery.pending = { adds: listedAdds() })}
         >
+          Replay all…
+        </button>
       {/if}
     </p>
     {#if chip !== 'superseded'}

@@ -33,11 +33,11 @@
   <span class="icon toned tone-{toneOf(alert.severity)}"><Icon name="warn" size={16} /></span>
   <div class="grow">
     <div class="hstack heading">
-      <b class="grow"
-        >{visible(alert.title)}{#if queueBadge(alert.queue)}<span class="library gap-left"
-            >{queueBadge(alert.queue)}</span
-          >{/if}</b
-      >
+      <b class="grow">
+        {visible(alert.title)}{#if queueBadge(alert.queue)}<span class="library gap-left">
+            {queueBadge(alert.queue)}
+          </span>{/if}
+      </b>
       <time
         class="sub num"
         datetime={new Date(alert.startedAt).toISOString()}
@@ -70,8 +70,9 @@
                       class="menu-item"
                       data-testid="alerts.mute.{id}"
                       onSelect={() => void setMuted({ type: 'muteQueue', queue: alert.queue, muted: true, forMs })}
-                      >{label}</DropdownMenu.Item
                     >
+                      {label}
+                    </DropdownMenu.Item>
                   {/each}
                 </DropdownMenu.Group>
                 <DropdownMenu.Separator class="menu-line" />
@@ -80,16 +81,18 @@
                   data-testid="alerts.mute.kind"
                   onSelect={() =>
                     void setMuted({ type: 'muteQueue', queue: alert.queue, kind: alert.kind, muted: true })}
-                  >Mute only this kind of alert on this queue</DropdownMenu.Item
                 >
+                  Mute only this kind of alert on this queue
+                </DropdownMenu.Item>
                 {#if alert.cause}
                   {@const cause = alert.cause}
                   <DropdownMenu.Item
                     class="menu-item"
                     data-testid="alerts.mute.type"
                     onSelect={() => void setMuted({ type: 'muteAlarm', cause, muted: true })}
-                    >Mute similar alerts on all queues</DropdownMenu.Item
                   >
+                    Mute similar alerts on all queues
+                  </DropdownMenu.Item>
                 {/if}
               </DropdownMenu.Content>
             </DropdownMenu.Portal>

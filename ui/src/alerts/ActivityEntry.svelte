@@ -72,8 +72,10 @@
     · <a
       href={hrefTo('jobs', { state: 'removed', change: row.change })}
       data-testid="activity.savedJobs"
-      onclick={() => closeAlerts()}>Show removed jobs</a
+      onclick={() => closeAlerts()}
     >
+      Show removed jobs
+    </a>
   {/if}
   {#snippet end()}
     <time class="sub num" datetime={new Date(row.at).toISOString()} title={momentTitle(row.at)}>

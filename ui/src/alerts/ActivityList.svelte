@@ -54,8 +54,10 @@
           <DropdownMenu.Item
             class="menu-item"
             data-testid="activity.export.{format}"
-            onSelect={() => void log.export(format)}>{label}</DropdownMenu.Item
+            onSelect={() => void log.export(format)}
           >
+            {label}
+          </DropdownMenu.Item>
         {/each}
       </DropdownMenu.Content>
     </DropdownMenu.Portal>

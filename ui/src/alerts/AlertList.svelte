@@ -74,8 +74,10 @@
       type="button"
       aria-label="Unmute {name}"
       data-testid="alerts.unmute"
-      onclick={() => void setMuted(request)}>Unmute</button
+      onclick={() => void setMuted(request)}
     >
+      Unmute
+    </button>
   {/if}
 {/snippet}
 

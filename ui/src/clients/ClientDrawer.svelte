@@ -39,8 +39,10 @@
       <dt>Last command</dt>
       <dd>
         {#if process.lastCommand}<code>{visible(process.lastCommand)}</code>{#if process.lastCommandAt !== null}<span
-              class="t2 gap-left"><Moment at={process.lastCommandAt} ago /></span
-            >{/if}{:else}none yet{/if}
+              class="t2 gap-left"
+            >
+              <Moment at={process.lastCommandAt} ago />
+            </span>{/if}{:else}none yet{/if}
       </dd>
       <dt>Errors</dt>
       <dd class:bad={process.errors > 0}>{count(process.errors)}</dd>
@@ -59,17 +61,17 @@
     <ul data-testid="clients.leases">
       {#each process.leased as lease (lease.id)}
         <li>
-          <button class="link" type="button" onclick={() => go('jobs', { open: lease.id })}
-            ><Ident text={lease.id} id max={20} /></button
-          >
+          <button class="link" type="button" onclick={() => go('jobs', { open: lease.id })}>
+            <Ident text={lease.id} id max={20} />
+          </button>
           <span class="t2 cut">{lease.queue}</span>
-          <span class="num"
-            >{lease.endsAt === null
+          <span class="num">
+            {lease.endsAt === null
               ? 'no lock'
               : lease.endsAt > second()
                 ? `lock expires in ${timeLeft(lease.endsAt - second())}`
-                : 'lock expired'}</span
-          >
+                : 'lock expired'}
+          </span>
           <span class="t3 num">#{lease.connection}</span>
         </li>
       {/each}

@@ -17,9 +17,9 @@
 </script>
 
 {#if problems.length === 0}
-  <EmptyState icon="check" title="No protocol errors"
-    ><p>Requests that the broker cannot parse appear here.</p></EmptyState
-  >
+  <EmptyState icon="check" title="No protocol errors">
+    <p>Requests that the broker cannot parse appear here.</p>
+  </EmptyState>
 {:else}
   <ul aria-label="Protocol errors" data-testid="clients.problems">
     {#each problems as problem, i (`${problem.at} ${problem.client} ${i}`)}

@@ -66,8 +66,9 @@
     {:else if column === 'concurrency' || column === 'active' || column === 'processed' || column === 'failed'}
       {@const value = row[column]}
       {#if value === null}<Unknown />
-      {:else}<span class="num" class:t3={value === 0} class:bad={column === 'failed' && value > 0}>{count(value)}</span
-        >{/if}
+      {:else}<span class="num" class:t3={value === 0} class:bad={column === 'failed' && value > 0}>
+          {count(value)}
+        </span>{/if}
     {/if}
   {/snippet}
   {#snippet empty()}

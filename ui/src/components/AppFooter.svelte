@@ -18,21 +18,23 @@
 <footer>
   {#if place}
     <span class="hstack" data-testid="footer.place">
-      <i class="dot tone-{isConnected ? 'ok' : 'danger'}"></i><span class="cut" title={server}
-        >{isConnected ? 'Connected to' : 'Not connected to'} {server}</span
-      >
+      <i class="dot tone-{isConnected ? 'ok' : 'danger'}"></i><span class="cut" title={server}>
+        {isConnected ? 'Connected to' : 'Not connected to'}
+        {server}
+      </span>
     </span>
     <span class="push">
-      {#if live.home?.broker.state === 'listening'}<span class="long"
-          >Local broker running on {address(live.home)} ·</span
-        >{/if}
-      <button class="link" type="button" data-testid="footer.home" onclick={() => goHome()}>Back to local broker</button
-      >
+      {#if live.home?.broker.state === 'listening'}<span class="long">
+          Local broker running on {address(live.home)} ·
+        </span>{/if}
+      <button class="link" type="button" data-testid="footer.home" onclick={() => goHome()}>
+        Back to local broker
+      </button>
     </span>
   {:else}
-    <span class="hstack" data-testid="footer.state"
-      ><i class="dot" style:background="var(--{word.color})"></i>{word.text}</span
-    >
+    <span class="hstack" data-testid="footer.state">
+      <i class="dot" style:background="var(--{word.color})"></i>{word.text}
+    </span>
   {/if}
   {#if overview && !place}
     <button class="link quiet num" type="button" onclick={() => go('clients')} data-testid="footer.clients">
@@ -42,8 +44,9 @@
       {overview.dataFile ? `SQLite ${bytes(overview.dataBytes)}` : 'In memory only'}
     </button>
     {#if overview.dedupWindow === 'untilDone'}
-      <button class="link quiet" type="button" onclick={() => go('settings')}>Keys are released when jobs finish</button
-      >
+      <button class="link quiet" type="button" onclick={() => go('settings')}>
+        Keys are released when jobs finish
+      </button>
     {/if}
   {/if}
   <button
@@ -51,8 +54,10 @@
     class:push={!place}
     type="button"
     data-testid="footer.shortcuts"
-    onclick={onshortcuts}>Shortcuts<kbd>?</kbd></button
+    onclick={onshortcuts}
   >
+    Shortcuts<kbd>?</kbd>
+  </button>
 </footer>
 
 <style>

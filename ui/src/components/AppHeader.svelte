@@ -26,8 +26,10 @@
       title="Live capture is on and slows the server. Click to view adds or stop the capture"
       aria-label="Live capture"
       data-testid="header.closely"
-      onclick={() => go('adds')}><Icon name="eye" /><span class="long">Live capture</span></button
+      onclick={() => go('adds')}
     >
+      <Icon name="eye" /><span class="long">Live capture</span>
+    </button>
   {/if}
   <button
     class="btn search"

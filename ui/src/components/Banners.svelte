@@ -54,9 +54,14 @@
       <Sentence text={away.password ? 'The password or token is missing or was rejected.' : away.text} />
     </span>
     {#if away.password}
-      <button class="btn" type="button" data-testid="banner.away.password" onclick={() => askForPassword(place.address)}
-        >Enter password…</button
+      <button
+        class="btn"
+        type="button"
+        data-testid="banner.away.password"
+        onclick={() => askForPassword(place.address)}
       >
+        Enter password…
+      </button>
     {/if}
   </Banner>
 {:else if broker?.state === 'portTaken'}
@@ -64,9 +69,9 @@
 {:else if broker?.state === 'notListening'}
   <Banner kind="warn" testid="banner.notListening">
     <span>{broker.message} {broker.remedy}</span>
-    <button class="btn" type="button" data-testid="port.retry" onclick={() => perform({ type: 'retryPort' })}
-      >Try again</button
-    >
+    <button class="btn" type="button" data-testid="port.retry" onclick={() => perform({ type: 'retryPort' })}>
+      Try again
+    </button>
   </Banner>
 {:else if trouble}
   <Banner kind="bad" testid="banner.storage">
@@ -80,8 +85,9 @@
         type="button"
         onclick={() =>
           void shell.ask({ type: 'openDataFolder' }).catch((reason: Error) => toasts.error(reason.message))}
-        >Open folder</button
       >
+        Open folder
+      </button>
     {/if}
     <CopyButton text={diagnostics} what="the diagnostics" />
   </Banner>
@@ -107,8 +113,13 @@
 {#each notices as notice (nameOf(notice))}
   <Banner kind="warn" testid="banner.notice">
     <span>{at(notice.at)} {notice.text}</span>
-    <button class="btn" type="button" data-testid="banner.notice.dismiss" onclick={() => dismissed.push(nameOf(notice))}
-      >Dismiss</button
+    <button
+      class="btn"
+      type="button"
+      data-testid="banner.notice.dismiss"
+      onclick={() => dismissed.push(nameOf(notice))}
     >
+      Dismiss
+    </button>
   </Banner>
 {/each}

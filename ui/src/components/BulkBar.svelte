@@ -37,8 +37,10 @@
 >
   <span class="num" role="status">
     <b>{selection.all ? (selection.counted ? `All ${n} matches` : 'All matches') : `${n} selected`}</b>{#if split}<span
-        class="t2">&nbsp;({split})</span
-      >{/if}
+        class="t2"
+      >
+        &nbsp;({split})
+      </span>{/if}
   </span>
   {#if !selection.all && (total > selection.rows.length || !selection.counted)}
     <button class="link num" type="button" data-testid="{testid}.bulk.all" onclick={() => (selection.all = true)}>

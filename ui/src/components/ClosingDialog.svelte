@@ -81,15 +81,17 @@
       type="button"
       data-testid="closing.cancel"
       bind:this={cancel}
-      onclick={() => (open = false)}>Cancel</button
+      onclick={() => (open = false)}
     >
-    <button class="btn danger" type="button" data-testid="closing.quit" onclick={() => decide(false)}
-      >Quit and stop the broker</button
-    >
+      Cancel
+    </button>
+    <button class="btn danger" type="button" data-testid="closing.quit" onclick={() => decide(false)}>
+      Quit and stop the broker
+    </button>
     {#if canKeep}
-      <button class="btn primary" type="button" data-testid="closing.keep" onclick={() => decide(true)}
-        >Keep running</button
-      >
+      <button class="btn primary" type="button" data-testid="closing.keep" onclick={() => decide(true)}>
+        Keep running
+      </button>
     {/if}
   {/snippet}
 </Modal>

@@ -171,8 +171,10 @@
         type="button"
         data-testid="{testid}.stop"
         aria-disabled={running.isStopping}
-        onclick={() => running?.stop()}>Stop</button
+        onclick={() => running?.stop()}
       >
+        Stop
+      </button>
     {/if}
     <button
       class="btn ghost"
@@ -180,12 +182,14 @@
       data-testid="{testid}.cancel"
       bind:this={cancel}
       onkeydown={keydown}
-      onclick={() => (open = false)}>{isLate ? 'Close' : 'Cancel'}</button
+      onclick={() => (open = false)}
     >
+      {isLate ? 'Close' : 'Cancel'}
+    </button>
     {#if needsRefresh}
-      <button class="btn primary" type="button" data-testid="{testid}.refresh" onclick={previewAgain}
-        >Refresh preview</button
-      >
+      <button class="btn primary" type="button" data-testid="{testid}.refresh" onclick={previewAgain}>
+        Refresh preview
+      </button>
     {:else}
       <button
         class="btn primary"
@@ -196,8 +200,9 @@
         title={blocked ?? undefined}
         bind:this={confirm}
         data-testid="{testid}.confirm"
-        >{allows ? `Allow changes and ${verb[0]?.toLowerCase()}${verb.slice(1)}` : verb}</button
       >
+        {allows ? `Allow changes and ${verb[0]?.toLowerCase()}${verb.slice(1)}` : verb}
+      </button>
     {/if}
   {/snippet}
 </Modal>

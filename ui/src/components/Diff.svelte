@@ -31,9 +31,9 @@
         {@const previous = shown[at - 1]}
         <div class="changed toned tone-{isAdded ? 'ok' : 'danger'}">
           <span class="sign" aria-hidden="true">{isAdded ? '+' : '-'}</span><span class="text">{line.text}</span>
-          <span class="label" class:sr={typeof previous === 'object' && previous.kind === line.kind}
-            >{isAdded ? addedLabel : removedLabel}</span
-          >
+          <span class="label" class:sr={typeof previous === 'object' && previous.kind === line.kind}>
+            {isAdded ? addedLabel : removedLabel}
+          </span>
         </div>
       {/if}
     {/each}

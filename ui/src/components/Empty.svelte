@@ -48,9 +48,9 @@
     {#if hint}<p data-testid="filter.hint"><Sentence text={hint} /></p>{/if}
     {#if hidden > 0 && !incomplete && !inTab}<p>The filter is hiding {plural(hidden, what.slice(0, -1))}.</p>{/if}
     <div class="row-buttons fixes">
-      {@render fixes?.()}<button class="btn" type="button" data-testid="filter.clear" onclick={onclear}
-        >Clear filter</button
-      >
+      {@render fixes?.()}<button class="btn" type="button" data-testid="filter.clear" onclick={onclear}>
+        Clear filter
+      </button>
     </div>
   </EmptyState>
 {:else if incomplete}

@@ -50,9 +50,9 @@
   {#if problem}<p class="bad gap" role="alert">{problem}</p>{/if}
   <div class="row-buttons gap">
     {#if shell}
-      <button class="btn primary" type="button" disabled={busy} data-testid="failed.restart" onclick={restart}
-        >Restart broker</button
-      >
+      <button class="btn primary" type="button" disabled={busy} data-testid="failed.restart" onclick={restart}>
+        Restart broker
+      </button>
     {/if}
     <span class="pair"><CopyButton text={report} what="the report" testid="failed.copy" /> Copy report</span>
   </div>

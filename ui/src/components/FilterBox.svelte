@@ -140,9 +140,9 @@
     </ul>
   </div>
   {#if text}
-    <button class="btn icon ghost" type="button" aria-label="Clear filter" onclick={clear}
-      ><Icon name="close" size={14} /></button
-    >
+    <button class="btn icon ghost" type="button" aria-label="Clear filter" onclick={clear}>
+      <Icon name="close" size={14} />
+    </button>
   {:else}
     <kbd aria-hidden="true">/</kbd>
   {/if}

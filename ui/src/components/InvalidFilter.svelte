@@ -10,11 +10,11 @@
 <EmptyState icon="warn" title="Invalid filter">
   <p role="alert" data-testid="{testid}.problem"><Sentence text={error} /></p>
   <div class="row-buttons">
-    <button class="btn" type="button" data-testid="filter.asText" onclick={() => setParams({ q: quoted(filter) })}
-      >Search as text</button
-    >
-    <button class="btn" type="button" data-testid="filter.clear" onclick={() => setParams({ q: '' })}
-      >Clear filter</button
-    >
+    <button class="btn" type="button" data-testid="filter.asText" onclick={() => setParams({ q: quoted(filter) })}>
+      Search as text
+    </button>
+    <button class="btn" type="button" data-testid="filter.clear" onclick={() => setParams({ q: '' })}>
+      Clear filter
+    </button>
   </div>
 </EmptyState>

@@ -37,9 +37,9 @@
   {#snippet footer()}
     <CopyButton {text} what="the list" />
     {#if leftAlone.offer}
-      <button class="btn" type="button" data-testid="leftAlone.offer" onclick={takeOffer}
-        >{leftAlone.offer.label}</button
-      >
+      <button class="btn" type="button" data-testid="leftAlone.offer" onclick={takeOffer}>
+        {leftAlone.offer.label}
+      </button>
     {/if}
     <button class="btn" type="button" onclick={() => (leftAlone.open = false)}>Close</button>
   {/snippet}

@@ -69,9 +69,9 @@
           onCheckedChange={toggle.set}
           data-testid="{testid}.more.{toggle.id}"
         >
-          <span class="tick"
-            >{#if toggle.on}<Icon name="check" size={16} />{/if}</span
-          ><span>{toggle.label}</span>
+          <span class="tick">
+            {#if toggle.on}<Icon name="check" size={16} />{/if}
+          </span><span>{toggle.label}</span>
         </DropdownMenu.CheckboxItem>
         <DropdownMenu.Separator class="menu-line" />
       {/if}
@@ -97,9 +97,9 @@
             data-testid="{testid}.column"
             data-column={column.id}
           >
-            <span class="tick"
-              >{#if choice.isShown(column)}<Icon name="check" size={16} />{/if}</span
-            >
+            <span class="tick">
+              {#if choice.isShown(column)}<Icon name="check" size={16} />{/if}
+            </span>
             <span>{column.label || column.title}</span>
           </DropdownMenu.CheckboxItem>
         {/each}

@@ -317,9 +317,9 @@
     <Banner kind="warn" testid="{screen}.note">
       <span>{p.pager.note}</span>
       {#if p.pager.last?.next}
-        <button class="btn" type="button" data-testid="{screen}.continue" onclick={() => p.pager.grow()}
-          >Continue</button
-        >
+        <button class="btn" type="button" data-testid="{screen}.continue" onclick={() => p.pager.grow()}>
+          Continue
+        </button>
       {/if}
     </Banner>
   {/if}
@@ -384,16 +384,19 @@
                   title={hint.filter}
                   data-testid="filter.fix"
                   onclick={() => setParams({ q: hint.filter })}
-                  ><span class="cut" style:max-width="320px">Search for "{hint.filter}"</span></button
                 >
+                  <span class="cut" style:max-width="320px">Search for "{hint.filter}"</span>
+                </button>
               {/if}
               {#if chip !== '' && filter !== ''}
                 <button
                   class="btn"
                   type="button"
                   data-testid="filter.all"
-                  onclick={() => setParams({ [chipParam]: '' })}>Search in all tabs</button
+                  onclick={() => setParams({ [chipParam]: '' })}
                 >
+                  Search in all tabs
+                </button>
               {/if}
             {/snippet}
             {@render p.nothing()}

@@ -11,6 +11,6 @@
   const text = $derived(moment(at, now, settings.times, log));
 </script>
 
-<time class="num" title={momentTitle(at)} datetime={new Date(at).toISOString()}
-  >{text}{ago && isAge && !isJustNow(now - at) ? ' ago' : ''}</time
->
+<time class="num" title={momentTitle(at)} datetime={new Date(at).toISOString()}>
+  {text}{ago && isAge && !isJustNow(now - at) ? ' ago' : ''}
+</time>

@@ -211,10 +211,10 @@
   >
     <span class="hstack" class:t3={reason !== null}>
       {#if tone}<i class="dot tone-{tone}"></i>{/if}
-      <span class="cut"
-        >{visible(label)}
-        {#if detail}<span class="t3">· {visible(detail)}</span>{/if}</span
-      >
+      <span class="cut">
+        {visible(label)}
+        {#if detail}<span class="t3">· {visible(detail)}</span>{/if}
+      </span>
     </span>
     {#if reason !== null}<span class="sub reason"><Sentence text={reason} /></span>
     {:else if hint}<kbd>{hint}</kbd>{/if}
@@ -258,8 +258,9 @@
                 data-kind={item.kind}
                 onSelect={() => run(item.run)}
               >
-                <span class="cut">{item.kind} <code>{visible(item.name)}</code></span><span class="t3">{item.hint}</span
-                >
+                <span class="cut">{item.kind} <code>{visible(item.name)}</code></span><span class="t3">
+                  {item.hint}
+                </span>
               </Command.Item>
             {/each}
             <!-- An unavailable command is listed only when it is searched for, to give the reason. -->

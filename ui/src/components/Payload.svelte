@@ -70,9 +70,9 @@
         <button class="link" type="button" disabled={busy} data-testid="{testid}.all" onclick={() => void load()}>
           {busy ? 'Loading…' : notLoaded ? `Load ${what}` : `Load all ${bytes(text.bytes)}`}
         </button>
-        <button class="link" type="button" disabled={busy} data-testid="{testid}.save" onclick={() => void save()}
-          >Save…</button
-        >
+        <button class="link" type="button" disabled={busy} data-testid="{testid}.save" onclick={() => void save()}>
+          Save…
+        </button>
       {/if}
     {/if}
     <span class="copy">
@@ -86,8 +86,10 @@
           aria-label="Copy {what}"
           disabled={busy}
           data-testid="{testid}.copy"
-          onclick={() => void copyLoadingText(get(true), what)}><Icon name="copy" /></button
+          onclick={() => void copyLoadingText(get(true), what)}
         >
+          <Icon name="copy" />
+        </button>
       {/if}
     </span>
   </div>

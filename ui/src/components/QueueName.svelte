@@ -8,10 +8,10 @@
   const badge = $derived(queueBadge(id));
 </script>
 
-<span class:tagged={badge} title={queueText(id)}
-  >{#if badge}<span class="cut">{visible(queueLabel(id))}</span>
-    <span class="library" data-testid="library">{badge}</span>{:else}{visible(queueLabel(id))}{/if}</span
->
+<span class:tagged={badge} title={queueText(id)}>
+  {#if badge}<span class="cut">{visible(queueLabel(id))}</span>
+    <span class="library" data-testid="library">{badge}</span>{:else}{visible(queueLabel(id))}{/if}
+</span>
 
 <style>
   .tagged {

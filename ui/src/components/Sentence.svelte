@@ -19,22 +19,22 @@
   const ids = (part: string) => part.split(/(…[0-9a-f]{6}\b)/);
 </script>
 
-{#snippet token(piece: string, isCode: boolean)}{#if isCode}<code>{visible(piece)}</code>{:else}<span class="id"
-      >{piece}</span
-    >{/if}{/snippet}
-{#snippet linked(piece: string, isCode: boolean)}{#if piece && urls.has(piece)}<a href={urls.get(piece)}
-      >{@render token(piece, isCode)}</a
-    >{:else}{@render token(piece, isCode)}{/if}{/snippet}
+{#snippet token(piece: string, isCode: boolean)}{#if isCode}<code>{visible(piece)}</code>{:else}<span class="id">
+      {piece}
+    </span>{/if}{/snippet}
+{#snippet linked(piece: string, isCode: boolean)}{#if piece && urls.has(piece)}<a href={urls.get(piece)}>
+      {@render token(piece, isCode)}
+    </a>{:else}{@render token(piece, isCode)}{/if}{/snippet}
 
-<span
-  >{#each parts as part, i (i)}{#if i % 2 === 1}{@render linked(
+<span>
+  {#each parts as part, i (i)}{#if i % 2 === 1}{@render linked(
         part,
         true,
       )}{:else}{#each ids(part) as piece, k (k)}{#if k % 2 === 1}{@render linked(
             piece,
             false,
-          )}{:else}{piece}{/if}{/each}{/if}{/each}</span
->
+          )}{:else}{piece}{/if}{/each}{/if}{/each}
+</span>
 
 <style>
   .id {

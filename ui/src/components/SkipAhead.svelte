@@ -48,9 +48,9 @@
   </p>
   <div class="row-buttons">
     {#each Object.entries(PRESETS) as [label, ms] (label)}
-      <button class="btn num" type="button" disabled={busy} data-testid="header.skip.{label}" onclick={() => skip(ms)}
-        >+{label}</button
-      >
+      <button class="btn num" type="button" disabled={busy} data-testid="header.skip.{label}" onclick={() => skip(ms)}>
+        +{label}
+      </button>
     {/each}
   </div>
   <form

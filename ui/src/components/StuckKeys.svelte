@@ -25,9 +25,9 @@
       </div>
     </div>
     {#if !shown && stuck.releasable === 0}
-      <button class="btn" type="button" data-testid="keys.stuck.show" onclick={() => setParams({ chip: 'attention' })}
-        >Show stuck</button
-      >
+      <button class="btn" type="button" data-testid="keys.stuck.show" onclick={() => setParams({ chip: 'attention' })}>
+        Show stuck
+      </button>
     {/if}
     {#if stuck.releasable > 0 && !live.readOnly}<button
         class="btn danger"

@@ -71,9 +71,9 @@
           data-check
           data-testid="{p.testid}.check"
         >
-          <span class="check" class:on={selected}
-            >{#if selected}<Icon name="check" size={12} />{/if}</span
-          >
+          <span class="check" class:on={selected}>
+            {#if selected}<Icon name="check" size={12} />{/if}
+          </span>
           {#if !p.selection.any}{@render p.mark?.(row)}{/if}
         </div>
       {/if}

@@ -197,16 +197,20 @@
           class="btn primary"
           type="button"
           data-testid="replay.replace"
-          onclick={() => said(askToReplace(replaceable))}>Replace the job…</button
-        >{/if}
+          onclick={() => said(askToReplace(replaceable))}
+        >
+          Replace the job…
+        </button>{/if}
       <ActionButton
         kind={!wayOut || isSafeToUnblock ? 'primary' : undefined}
         bind:button={sendButton}
         testid={wayOut ? `replay.${wayOut}` : 'composer.send'}
         title="{verb} (Ctrl Enter)"
         can={problem ? { action: 'replay', allowed: false, reason: problem } : undefined}
-        run={submit}>{verb}</ActionButton
+        run={submit}
       >
+        {verb}
+      </ActionButton>
     {:else if composer.tab === 'form'}
       <button class="btn primary" type="button" onclick={() => (composer.tab = 'code')}>Show code</button>
     {/if}

@@ -47,9 +47,9 @@
 {#if composer.draft.dataText === null}
   <p class="hstack t2">
     The payload ({bytes(composer.original?.dataBytes ?? 0)}) is not included.
-    <button class="btn small" type="button" data-testid="composer.takeData" onclick={() => composer.takeData()}
-      >Include payload</button
-    >
+    <button class="btn small" type="button" data-testid="composer.takeData" onclick={() => composer.takeData()}>
+      Include payload
+    </button>
   </p>
 {/if}
 {#if code.error}<p class="bad">{code.error}</p>

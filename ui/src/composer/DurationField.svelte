@@ -15,8 +15,8 @@
   wanted={expectedDuration}
 >
   {#snippet behind(wrong, text)}
-    <span class="sub num cut" class:bad={wrong}
-      >{#if wrong}Invalid{:else}{parsedDuration(text)}{/if}</span
-    >
+    <span class="sub num cut" class:bad={wrong}>
+      {#if wrong}Invalid{:else}{parsedDuration(text)}{/if}
+    </span>
   {/snippet}
 </ParsedField>

@@ -82,8 +82,10 @@
         class="btn ghost small push"
         type="button"
         data-testid="composer.format"
-        onclick={() => (add.dataText = formatJson(add.dataText ?? '') ?? add.dataText)}>Format</button
+        onclick={() => (add.dataText = formatJson(add.dataText ?? '') ?? add.dataText)}
       >
+        Format
+      </button>
     {/if}
   {/snippet}
   {#if add.dataText === null}
@@ -91,9 +93,9 @@
       <span class="t2 grow" data-testid="composer.untouched">
         Original payload ({bytes(composer.original?.dataBytes ?? 0)})
       </span>
-      <button class="btn small" type="button" data-testid="composer.takeData" onclick={() => composer.takeData()}
-        >Edit payload</button
-      >
+      <button class="btn small" type="button" data-testid="composer.takeData" onclick={() => composer.takeData()}>
+        Edit payload
+      </button>
     </p>
   {:else}
     <div class="editor">

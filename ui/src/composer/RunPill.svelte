@@ -31,9 +31,9 @@
           Stop
         </button>
       {/if}
-      <button class="btn small" type="button" data-testid="composer.run.show" onclick={() => showRun(run.id)}
-        >Show adds</button
-      >
+      <button class="btn small" type="button" data-testid="composer.run.show" onclick={() => showRun(run.id)}>
+        Show adds
+      </button>
     </span>
   </div>
 {/if}

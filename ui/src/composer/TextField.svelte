@@ -34,9 +34,9 @@
     data-testid="composer.{name}"
     oninput={(event) => onchange(event.currentTarget.value)}
   />
-  {#if options}<datalist id="{id}-options"
-      >{#each options as option (option)}<option value={option}></option>{/each}</datalist
-    >{/if}
+  {#if options}<datalist id="{id}-options">
+      {#each options as option (option)}<option value={option}></option>{/each}
+    </datalist>{/if}
 </Field>
 
 <style>

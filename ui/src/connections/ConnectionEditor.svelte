@@ -222,14 +222,18 @@
               onclick={() => {
                 isDeleting = false;
                 form?.focus('url');
-              }}>Cancel</button
+              }}
             >
+              Cancel
+            </button>
             <button
               class="btn primary danger"
               type="button"
               data-testid="connect.delete.confirm"
-              onclick={() => saved && void remove(saved)}>Delete connection</button
+              onclick={() => saved && void remove(saved)}
             >
+              Delete connection
+            </button>
           {:else}
             {@const isBusy = draft.busy !== null}
             <button class="btn" type="button" aria-disabled={isBusy} data-testid="connect.test" onclick={test}>
@@ -241,8 +245,10 @@
               type="button"
               aria-disabled={isBusy}
               data-testid="connect.save"
-              onclick={() => void save(false)}>Save</button
+              onclick={() => void save(false)}
             >
+              Save
+            </button>
             <button class="btn primary" form="connection-form" aria-disabled={isBusy} data-testid="connect.look">
               {draft.busy === 'connect' ? 'Connecting…' : 'Save and connect'}
             </button>

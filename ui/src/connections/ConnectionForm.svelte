@@ -29,9 +29,10 @@
     { value: 'bunqueue', label: 'bunqueue' },
     { value: 'onceover', label: 'Onceover' },
   ];
-  const ENVIRONMENT_CHOICES = Object.entries(ENVIRONMENTS).map(
-    ([value, choice]): Choice<Environment> => ({ value: value as Environment, ...choice }),
-  );
+  const ENVIRONMENT_CHOICES = Object.entries(ENVIRONMENTS).map(([value, choice]): Choice<Environment> => ({
+    value: value as Environment,
+    ...choice,
+  }));
   const DETECTION = { none: '', running: 'Detecting…', done: 'Detected automatically' };
 
   let element = $state<HTMLFormElement>();

@@ -32,8 +32,9 @@
   >
     <Icon name={isError ? 'warn' : 'check'} />
     <p class="grow"><Sentence {text} /></p>
-    {#if offer && isError}<button class="btn small" type="button" onclick={() => follow(offer)}>{offer.label}</button
-      >{/if}
+    {#if offer && isError}<button class="btn small" type="button" onclick={() => follow(offer)}>
+        {offer.label}
+      </button>{/if}
   </div>
 {/each}
 

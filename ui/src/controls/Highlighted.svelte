@@ -7,9 +7,9 @@
   const tokens = $derived(highlight(text, language));
 </script>
 
-{#each tokens as token, index (index)}{#if token.kind === 'plain'}{token.text}{:else}<span class={token.kind}
-      >{token.text}</span
-    >{/if}{/each}
+{#each tokens as token, index (index)}{#if token.kind === 'plain'}{token.text}{:else}<span class={token.kind}>
+      {token.text}
+    </span>{/if}{/each}
 
 <style>
   .comment {

@@ -124,9 +124,9 @@
             {@render footer()}
           </div>
         {/if}
-        <Dialog.Close class="btn ghost icon modal-close" aria-label="Close" data-testid="{testid}.close"
-          ><Icon name="close" size={16} /></Dialog.Close
-        >
+        <Dialog.Close class="btn ghost icon modal-close" aria-label="Close" data-testid="{testid}.close">
+          <Icon name="close" size={16} />
+        </Dialog.Close>
       </Dialog.Content>
     </Dialog.Portal>
   {/if}

@@ -34,9 +34,9 @@
         data-testid="{testid}.{option.value}"
         onchange={() => choose(option.value)}
       />
-      <span
-        >{#if option.tone}<i class="dot tone-{option.tone}"></i>{/if}{option.label}</span
-      >
+      <span>
+        {#if option.tone}<i class="dot tone-{option.tone}"></i>{/if}{option.label}
+      </span>
     </label>
   {/each}
 </div>

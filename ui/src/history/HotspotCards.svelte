@@ -26,34 +26,28 @@
   }
 
   const errors = $derived(
-    view.errors.map(
-      (error): Entry => ({
-        name: error.example,
-        value: count(error.jobs),
-        details: `${error.names.join(', ')} · ${count(error.failed)} failed permanently`,
-        open: () => showJobs(queue, `error:${error.parts.map(quoted).join('*')}`),
-      }),
-    ),
+    view.errors.map((error): Entry => ({
+      name: error.example,
+      value: count(error.jobs),
+      details: `${error.names.join(', ')} · ${count(error.failed)} failed permanently`,
+      open: () => showJobs(queue, `error:${error.parts.map(quoted).join('*')}`),
+    })),
   );
   const slowest = $derived(
-    view.slowest.map(
-      (slow): Entry => ({
-        name: slow.name,
-        value: took(slow.p95),
-        details: `${plural(slow.jobs, 'job')} in ${quotedQueue(slow.queue)} · median ${took(slow.median)}`,
-        open: () => showJobs(slow.queue, term('name', slow.name, '=')),
-      }),
-    ),
+    view.slowest.map((slow): Entry => ({
+      name: slow.name,
+      value: took(slow.p95),
+      details: `${plural(slow.jobs, 'job')} in ${quotedQueue(slow.queue)} · median ${took(slow.median)}`,
+      open: () => showJobs(slow.queue, term('name', slow.name, '=')),
+    })),
   );
   const keys = $derived(
-    view.keys.map(
-      (key): Entry => ({
-        name: key.key,
-        value: count(key.absorbed),
-        details: `${key.isJobId ? 'Job ID' : 'Key'} in ${quotedQueue(key.queue)}`,
-        open: () => showAdds(key),
-      }),
-    ),
+    view.keys.map((key): Entry => ({
+      name: key.key,
+      value: count(key.absorbed),
+      details: `${key.isJobId ? 'Job ID' : 'Key'} in ${quotedQueue(key.queue)}`,
+      open: () => showAdds(key),
+    })),
   );
 </script>
 

@@ -46,8 +46,10 @@
           class="link"
           type="button"
           data-testid="jobs.flow.more"
-          onclick={() => presses.set(job.id, (presses.get(job.id) ?? 0) + 1)}>More: {byState(hidden)}</button
+          onclick={() => presses.set(job.id, (presses.get(job.id) ?? 0) + 1)}
         >
+          More: {byState(hidden)}
+        </button>
       {:else}
         {@const name = visible([job.name, shortId(plainId(job.id))].filter(Boolean).join(' · '))}
         <div class="pair" data-testid="jobs.flow.job" data-id={job.id}>
@@ -56,8 +58,10 @@
             type="button"
             title="{name} in {queueText(job.queue)}"
             disabled={job.state === 'gone'}
-            onclick={() => setParams({ open: job.id }, true)}>{name}</button
+            onclick={() => setParams({ open: job.id }, true)}
           >
+            {name}
+          </button>
           <span class="state"><WordMark word={STATES[job.state]} /></span>
         </div>
         {#if job.why}<p class="t2" data-testid="jobs.flow.why"><Sentence text={job.why} /></p>{/if}

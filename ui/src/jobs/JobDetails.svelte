@@ -107,12 +107,12 @@
   {#snippet title()}
     <div class="pair">
       {#if name}<span class="subject cut name" title={name} data-testid="jobs.name">{name}</span>{/if}
-      <span
-        >{name ? 'job' : 'Job'}
-        <span class="subject" class:long={!name && shownId.length > 30} data-testid="jobs.id"
-          ><Ident text={shownId} max={name ? 20 : 72} strong /></span
-        ></span
-      >
+      <span>
+        {name ? 'job' : 'Job'}
+        <span class="subject" class:long={!name && shownId.length > 30} data-testid="jobs.id">
+          <Ident text={shownId} max={name ? 20 : 72} strong />
+        </span>
+      </span>
       <CopyButton text={shownId} what="the job ID" /><InQueue queue={job?.row.queue} />
     </div>
   {/snippet}
@@ -204,9 +204,9 @@
             {@render large('logs', 'Full log', 'the log')}
           </Fold>
         {/if}
-        <Fold testid="jobs.details" label={row.key ? 'Options, key and times' : 'Options and times'}
-          ><JobFacts {job} /></Fold
-        >
+        <Fold testid="jobs.details" label={row.key ? 'Options, key and times' : 'Options and times'}>
+          <JobFacts {job} />
+        </Fold>
         <Fold testid="jobs.rawData" label="Raw data">
           {#if isUnfolded('jobs.rawData')}
             <div class="raw">

@@ -99,8 +99,10 @@
           type="button"
           disabled={busy || stale || can?.allowed === false || !live.canAct}
           data-testid="jobs.editor.save"
-          onclick={save}>Save payload</button
+          onclick={save}
         >
+          Save payload
+        </button>
         <button class="btn" type="button" onclick={() => (reviewing = false)}>Keep editing</button>
       {:else}
         <button
@@ -109,8 +111,10 @@
           disabled={!changed || problem !== null}
           title={changed ? undefined : 'No changes to review.'}
           data-testid="jobs.editor.review"
-          onclick={() => (reviewing = true)}>Review changes…</button
+          onclick={() => (reviewing = true)}
         >
+          Review changes…
+        </button>
       {/if}
       <button class="btn" type="button" data-testid="jobs.editor.cancel" onclick={close}>Cancel</button>
     </div>

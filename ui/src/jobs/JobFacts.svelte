@@ -21,22 +21,22 @@
   <dl class="facts-list" data-testid="jobs.holder">
     <dt>Worker</dt>
     <dd>
-      <code>{visible(holder.name)}</code>{#if holder.goneSince !== null}<span class="warn gap-left"
-          >{holder.client ? 'silent' : 'disconnected'} since <Moment at={holder.goneSince} log /></span
-        >{/if}
+      <code>{visible(holder.name)}</code>{#if holder.goneSince !== null}<span class="warn gap-left">
+          {holder.client ? 'silent' : 'disconnected'} since <Moment at={holder.goneSince} log />
+        </span>{/if}
     </dd>
     <dt>Client</dt>
     <dd>
-      {#if holder.client}<code>{visible(holder.client)}</code>{#if holder.pid !== null}<span class="t2 gap-left num"
-            >PID {holder.pid}</span
-          >{/if}
+      {#if holder.client}<code>{visible(holder.client)}</code>{#if holder.pid !== null}<span class="t2 gap-left num">
+            PID {holder.pid}
+          </span>{/if}
       {:else}<span class="t2">connection closed</span>{/if}
     </dd>
     <dt>Lock</dt>
     <dd>
-      <LeaseLeft {holder} />{#if holder.leaseMs !== null}<span class="t2 gap-left"
-          >of {span(holder.leaseMs)}, renewed {plural(holder.renewals, 'time')}</span
-        >{/if}
+      <LeaseLeft {holder} />{#if holder.leaseMs !== null}<span class="t2 gap-left">
+          of {span(holder.leaseMs)}, renewed {plural(holder.renewals, 'time')}
+        </span>{/if}
     </dd>
   </dl>
   <hr />
@@ -83,9 +83,9 @@
       {:else if key.holderId}
         {@const holder = key.holderId}
         No, held by
-        <button class="link" type="button" onclick={() => go('jobs', { open: holder })}
-          ><Ident text={holder} id max={20} /></button
-        >
+        <button class="link" type="button" onclick={() => go('jobs', { open: holder })}>
+          <Ident text={holder} id max={20} />
+        </button>
       {:else if key.isUnknown}Unknown
       {:else}No, the key is free{/if}
     </dd>
@@ -97,8 +97,9 @@
     <dd class="line" data-testid="jobs.duplicates">
       {#if !here()}{plural(key.absorbed, 'add')}
       {:else if key.absorbed > 0}At least {plural(key.absorbed, 'add')}
-      {:else}<span class="t3" title="The server does not count duplicates">{key.held ? 'None seen' : 'Unknown'}</span
-        >{/if}
+      {:else}<span class="t3" title="The server does not count duplicates">
+          {key.held ? 'None seen' : 'Unknown'}
+        </span>{/if}
       <button
         class="link"
         type="button"

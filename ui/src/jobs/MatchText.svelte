@@ -8,10 +8,10 @@
   const { place, before, word, after } = $derived(match);
 </script>
 
-<span title="{place}: {visible(before + word + after)}"
-  ><span class="t3">{place}</span>
-  <code class="t2">{visible(before)}<mark>{visible(word)}</mark>{visible(after)}</code></span
->
+<span title="{place}: {visible(before + word + after)}">
+  <span class="t3">{place}</span>
+  <code class="t2">{visible(before)}<mark>{visible(word)}</mark>{visible(after)}</code>
+</span>
 
 <style>
   mark {

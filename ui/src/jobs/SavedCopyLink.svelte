@@ -26,9 +26,9 @@
   {#if removal?.copy}
     <p>
       A job with this ID was removed <Moment at={removal.at} ago />. If the ID was reused, that can be an earlier job.
-      <a class="link" data-testid="jobs.savedCopy" href={hrefTo('jobs', { state: REMOVED, open: removal.copy.id })}
-        >Open the saved copy</a
-      >
+      <a class="link" data-testid="jobs.savedCopy" href={hrefTo('jobs', { state: REMOVED, open: removal.copy.id })}>
+        Open the saved copy
+      </a>
     </p>
   {/if}
 {:catch}

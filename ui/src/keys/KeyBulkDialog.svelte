@@ -82,8 +82,10 @@
               onclick={() => {
                 bulk.keys = null;
                 go('keys', { q: 'state:active' });
-              }}>Show</button
+              }}
             >
+              Show
+            </button>
           {/if}
         </li>
       {/each}

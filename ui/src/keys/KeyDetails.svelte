@@ -190,9 +190,9 @@
     {@const row = key.row}
     {#if !detail.gone}
       {#if diagnosis}{@render warnings(key)}{/if}
-      <Fold testid="keys.details" label={isJobId ? 'Job and counts' : 'Owner, TTL and counts'}
-        ><KeyFacts {key} job={blocker} /></Fold
-      >
+      <Fold testid="keys.details" label={isJobId ? 'Job and counts' : 'Owner, TTL and counts'}>
+        <KeyFacts {key} job={blocker} />
+      </Fold>
     {/if}
     {#if !isJobId}
       {@const asked = asking.id === key.id ? asking.what : null}

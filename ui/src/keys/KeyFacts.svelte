@@ -36,9 +36,9 @@
     {#if row.ownerId === ''}None
     {:else if row.ownerState === 'gone'}<span>Job <Ident text={row.ownerId} id max={26} /></span>
     {:else}
-      <a href={hrefTo('jobs', { open: row.ownerId })} data-testid="keys.ownerLink"
-        >Job <Ident text={row.ownerId} id max={26} /></a
-      >
+      <a href={hrefTo('jobs', { open: row.ownerId })} data-testid="keys.ownerLink">
+        Job <Ident text={row.ownerId} id max={26} />
+      </a>
     {/if}
   </dd>
   {#if job}

@@ -54,8 +54,10 @@
           type="button"
           title={plainText(fix.effect)}
           data-testid="keys.{TEST_IDS[fix.action]}"
-          onclick={() => run?.(detail.row)}>{label}</button
+          onclick={() => run?.(detail.row)}
         >
+          {label}
+        </button>
       {/if}
     {/each}
     {@render menu()}

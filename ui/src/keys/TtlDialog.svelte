@@ -93,17 +93,17 @@
       </button>
     {/each}
     {#if row.expiresAt !== null}
-      <button class="btn small" type="button" data-testid="keys.window.none" onclick={() => set(null)}
-        >Remove TTL</button
-      >
+      <button class="btn small" type="button" data-testid="keys.window.none" onclick={() => set(null)}>
+        Remove TTL
+      </button>
     {/if}
   </div>
   <p class="sub">With a TTL, the key can block adds even after its job finishes. Without one, it is released then.</p>
   {#snippet footer()}
     <ConnectionLabel target={currentTarget()} />
     <button class="btn ghost" type="button" onclick={onclose}>Cancel</button>
-    <button class="btn primary" {form} disabled={wanted === null || wrong !== ''} data-testid="keys.window.set"
-      >Set TTL</button
-    >
+    <button class="btn primary" {form} disabled={wanted === null || wrong !== ''} data-testid="keys.window.set">
+      Set TTL
+    </button>
   {/snippet}
 </Modal>

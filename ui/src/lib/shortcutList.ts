@@ -92,9 +92,11 @@ const jobShortcuts = (): Shortcut[] => [
 
 /** Returns the shortcuts that work on the current connection. */
 export function availableShortcuts(): ShortcutGroup[] {
-  const chords = CHORD_SCREENS.map(
-    (screen): Shortcut => [`G then ${SCREEN_LABELS[screen].charAt(0)}`, SCREEN_LABELS[screen], hasScreen(screen)],
-  );
+  const chords = CHORD_SCREENS.map((screen): Shortcut => [
+    `G then ${SCREEN_LABELS[screen].charAt(0)}`,
+    SCREEN_LABELS[screen],
+    hasScreen(screen),
+  ]);
   const on = (screen: Screen, shortcuts: Shortcut[]): ShortcutGroup => ({
     title: SCREEN_LABELS[screen],
     shortcuts: hasScreen(screen) ? shortcuts : [],

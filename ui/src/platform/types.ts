@@ -132,9 +132,7 @@ export type ActionRequest = Exclude<Request, { type: keyof Reads }> & { plan?: s
 
 /** Whether the host can be reached. `since` is in ms since 1970, by the clock of the page. */
 export type Link =
-  | { state: 'connected' }
-  | { state: 'lost'; since: number; attempts: number }
-  | { state: 'unauthorized' };
+  { state: 'connected' } | { state: 'lost'; since: number; attempts: number } | { state: 'unauthorized' };
 
 /** What only a desktop program can do for its page. */
 export type ShellRequest =

@@ -177,11 +177,13 @@
       class="btn small"
       type="button"
       data-testid="playground.delete"
-      onclick={({ detail }) => deleteSelected(detail === 0)}>Delete</button
+      onclick={({ detail }) => deleteSelected(detail === 0)}
     >
-    <b class="num selection" data-testid="playground.selected"
-      ><span class="cut">{selected.name}</span> at {seconds(selected.atMs)}</b
-    >
+      Delete
+    </button>
+    <b class="num selection" data-testid="playground.selected">
+      <span class="cut">{selected.name}</span> at {seconds(selected.atMs)}
+    </b>
   {/if}
 </div>
 

@@ -78,14 +78,14 @@
         />
       </label>
     {/if}
-    <label
-      >Key <input
+    <label>
+      Key <input
         class="field mono"
         placeholder={play.run?.scenario.key}
         data-testid="playground.key"
         bind:value={next.key}
-      /></label
-    >
+      />
+    </label>
     <label>
       Queue <input
         class="field mono"
@@ -100,8 +100,10 @@
         type="button"
         title="Go to the start (0)"
         data-testid="playground.reset"
-        onclick={() => play.seek(START)}>Rewind</button
+        onclick={() => play.seek(START)}
       >
+        Rewind
+      </button>
       <Select label="Speed" testid="playground.speed" options={SPEEDS} bind:value={play.speed} />
     </div>
   </div>
@@ -133,9 +135,9 @@
         bind:value={() => worker.leaseMs, (leaseMs) => set({ leaseMs })}
       />
       <div class="group">
-        <span class="t2 where" data-testid="playground.where"
-          >{play.lane === null ? 'All lanes' : `Lane ${play.lane + 1}`}:</span
-        >
+        <span class="t2 where" data-testid="playground.where">
+          {play.lane === null ? 'All lanes' : `Lane ${play.lane + 1}`}:
+        </span>
         {#each MOVES as move (move.what)}
           <button
             class="btn"
@@ -145,8 +147,9 @@
             disabled={!can(move.what)}
             data-testid="playground.{move.what}"
             onclick={() => play.work(move.what)}
-            >{move.label}{#if move.keys}<kbd>{move.keys}</kbd>{/if}</button
           >
+            {move.label}{#if move.keys}<kbd>{move.keys}</kbd>{/if}
+          </button>
         {/each}
       </div>
     </div>

@@ -18,24 +18,30 @@
       title="Undo the last change (Z)"
       disabled={!play.history?.past.length}
       data-testid="playground.undo"
-      onclick={() => play.undo()}>Undo</button
+      onclick={() => play.undo()}
     >
+      Undo
+    </button>
     <button
       class="btn ghost small"
       type="button"
       title="Redo the change (Shift Z)"
       disabled={!play.history?.future.length}
       data-testid="playground.redo"
-      onclick={() => play.redo()}>Redo</button
+      onclick={() => play.redo()}
     >
+      Redo
+    </button>
     <button
       class="btn ghost small"
       type="button"
       title="Discard all changes to this scenario"
       disabled={!play.isChanged}
       data-testid="playground.restore"
-      onclick={() => play.edit(play.original ?? scenario)}>Restore</button
+      onclick={() => play.edit(play.original ?? scenario)}
     >
+      Restore
+    </button>
   </div>
 </div>
 

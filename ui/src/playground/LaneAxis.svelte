@@ -11,8 +11,10 @@
       x={labelX ?? x}
       y="13"
       class:pause={isPause}
-      text-anchor={labelX ? 'middle' : x < 10 ? 'start' : x > width - 14 ? 'end' : 'middle'}>{label}</text
+      text-anchor={labelX ? 'middle' : x < 10 ? 'start' : x > width - 14 ? 'end' : 'middle'}
     >
+      {label}
+    </text>
   {/each}
 </svg>
 

@@ -52,8 +52,10 @@
       aria-label="Pull, complete and fail jobs in lane {at + 1} only"
       title="Pull, complete and fail jobs in this lane only ({at + 1})"
       data-testid="playground.lane.choose"
-      onclick={onchoose}>{at + 1}</button
+      onclick={onchoose}
     >
+      {at + 1}
+    </button>
     <Select
       label="Lane {at + 1} rule set"
       testid="playground.rules"

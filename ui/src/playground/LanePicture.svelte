@@ -229,8 +229,10 @@
           {#if mark.label}<text
               x={mark.x + (mark.isFlipped ? -9 : 8)}
               text-anchor={mark.isFlipped ? 'end' : undefined}
-              y={ADDS_PX - 3 - mark.level * 13}>{mark.label}</text
-            >{/if}
+              y={ADDS_PX - 3 - mark.level * 13}
+            >
+              {mark.label}
+            </text>{/if}
         {/if}
       </g>
     {/each}

@@ -20,12 +20,11 @@
 <div class="tables" data-testid="playground.table">
   <table>
     <caption class="sr">Adds in lane {at + 1}, {lane.title}</caption>
-    <thead
-      ><tr
-        ><th scope="col">Time</th><th scope="col">Payload</th><th scope="col">Decision</th><th scope="col">Reason</th
-        ></tr
-      ></thead
-    >
+    <thead>
+      <tr>
+        <th scope="col">Time</th><th scope="col">Payload</th><th scope="col">Decision</th><th scope="col">Reason</th>
+      </tr>
+    </thead>
     <tbody>
       {#each lane.adds as add, i (i)}
         <tr>

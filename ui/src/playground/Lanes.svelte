@@ -143,8 +143,10 @@
           class="link"
           type="button"
           data-testid="playground.lane.showCode"
-          onclick={() => oncode(at)}>Show code</button
+          onclick={() => oncode(at)}
         >
+          Show code
+        </button>
       </p>
     {/if}
   </div>
@@ -152,9 +154,9 @@
 
 <div class:editing bind:this={root}>
   <div class="lane axis">
-    <span class="tools num t2" data-testid="playground.clock" data-clock={play.clock}
-      >t={seconds(Math.round(t / 100) * 100)}</span
-    >
+    <span class="tools num t2" data-testid="playground.clock" data-clock={play.clock}>
+      t={seconds(Math.round(t / 100) * 100)}
+    </span>
     <div bind:clientWidth={width}><LaneAxis ticks={axis} {width} /></div>
     <span class="t3">Drag an add, or click to insert one.</span>
     <div class="tools">
@@ -169,8 +171,10 @@
         type="button"
         title="Switch between timelines and tables"
         data-testid="playground.tables"
-        onclick={() => (table = !table)}>{table ? 'Timeline view' : 'Table view'}</button
+        onclick={() => (table = !table)}
       >
+        {table ? 'Timeline view' : 'Table view'}
+      </button>
     </div>
     <AddTrack {scenario} {domain} ondrag={(isDragging) => (frozen = isDragging ? domain : null)} />
   </div>

@@ -61,13 +61,15 @@
       disabled={!play.run}
       title="Change the lanes and the worker"
       data-testid="playground.edit"
-      onclick={() => (editing = !editing)}>Edit</button
+      onclick={() => (editing = !editing)}
     >
+      Edit
+    </button>
     <button class="btn ghost" type="button" data-testid="playground.share" onclick={onshare}>Share…</button>
   {/if}
-  <button class="btn ghost" type="button" data-testid="playground.present" onclick={togglePresentation}
-    >{presentation.on ? 'Exit' : 'Full screen'}</button
-  >
+  <button class="btn ghost" type="button" data-testid="playground.present" onclick={togglePresentation}>
+    {presentation.on ? 'Exit' : 'Full screen'}
+  </button>
 </div>
 
 <style>

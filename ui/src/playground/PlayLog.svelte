@@ -41,12 +41,12 @@
       <span class="cut t2" title={line.lane === null ? undefined : titles[line.lane]}>
         {#if line.lane !== null}{line.lane + 1}. {titles[line.lane] ?? ''}{/if}
       </span>
-      <span
-        >{#if line.chip}<WordMark word={CHIPS[line.chip]} />{/if}</span
-      >
-      <span class:note={line.lane === null} class:t2={line.lane !== null && !line.chip}
-        ><Sentence text={line.text} /></span
-      >
+      <span>
+        {#if line.chip}<WordMark word={CHIPS[line.chip]} />{/if}
+      </span>
+      <span class:note={line.lane === null} class:t2={line.lane !== null && !line.chip}>
+        <Sentence text={line.text} />
+      </span>
     </div>
   {/each}
 </div>

@@ -78,8 +78,10 @@
           type="button"
           aria-pressed={shows === value}
           data-testid="playground.share.{value}.tab"
-          onclick={() => (shows = value)}>{label}</button
+          onclick={() => (shows = value)}
         >
+          {label}
+        </button>
       {/each}
     </div>
     {#if shows !== 'code' && run.explanation.length > 0 && play.isChanged}
@@ -132,34 +134,42 @@
           class="btn"
           type="button"
           data-testid="playground.share.remove"
-          onclick={() => catalog.removeFile(run.scenario.id)}>Remove from menu</button
+          onclick={() => catalog.removeFile(run.scenario.id)}
         >
+          Remove from menu
+        </button>
       {/if}
       <button
         class="btn push"
         type="button"
         data-testid="playground.share.copy"
-        onclick={() => copyText(written, 'the scenario')}>Copy</button
+        onclick={() => copyText(written, 'the scenario')}
       >
+        Copy
+      </button>
       <button
         class="btn"
         class:primary={written === text}
         type="button"
         data-testid="playground.share.save"
-        onclick={save}>Save as file</button
+        onclick={save}
       >
+        Save as file
+      </button>
       {#if written !== text}
-        <button class="btn primary" type="button" data-testid="playground.share.take" onclick={() => load(written)}
-          >Load JSON</button
-        >
+        <button class="btn primary" type="button" data-testid="playground.share.take" onclick={() => load(written)}>
+          Load JSON
+        </button>
       {/if}
     {:else if shows === 'image' && play.hasResult}
       <button
         class="btn primary"
         type="button"
         data-testid="playground.share.svg"
-        onclick={() => saveSlide(run, play.t)}>Save as SVG</button
+        onclick={() => saveSlide(run, play.t)}
       >
+        Save as SVG
+      </button>
     {:else}
       <button class="btn" type="button" onclick={() => (open = false)}>Done</button>
     {/if}

@@ -107,9 +107,10 @@ export function seconds(ms: number): string {
 /** Turns a moment into its x in px. The edges are kept free, so that a mark at the start is not cut. */
 export function scale(domain: Domain, width: number): (t: number) => number {
   const { real } = domain;
-  if (real) return (t) => EDGE_PX + positionOf(real.knots, t) * (width - 2 * EDGE_PX);
-  const perMs = (width - 2 * EDGE_PX) / (domain.to - domain.from);
-  return (t) => EDGE_PX + Math.max(0, Math.min(width - 2 * EDGE_PX, (t - domain.from) * perMs));
+  const span = Math.max(0, width - 2 * EDGE_PX);
+  if (real) return (t) => EDGE_PX + positionOf(real.knots, t) * span;
+  const perMs = span / (domain.to - domain.from);
+  return (t) => EDGE_PX + Math.max(0, Math.min(span, (t - domain.from) * perMs));
 }
 
 /** A stretch of the picture, in px. One that has not ended has no width: it reaches to the present moment. */

@@ -86,8 +86,9 @@
             {@const others = preview.value.matching - preview.value.jobIds.length}
             <dt>Job IDs:</dt>
             <dd>
-              {#each preview.value.jobIds as id, index (index)}{index > 0 ? ', ' : ''}<code>{shortId(id)}</code
-                >{/each}{others > 0 ? ` and ${count(others)} more` : ''}
+              {#each preview.value.jobIds as id, index (index)}{index > 0 ? ', ' : ''}<code>
+                  {shortId(id)}
+                </code>{/each}{others > 0 ? ` and ${count(others)} more` : ''}
             </dd>
           {/if}
           <dt>Not affected:</dt>

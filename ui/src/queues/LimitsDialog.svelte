@@ -83,36 +83,36 @@
   run={set}
 >
   <p>
-    <label
-      >Run at most <input
+    <label>
+      Run at most <input
         {...FIELD}
         readonly={!isFilled}
         data-testid="{TESTID}.most"
         aria-invalid={isWrong(most)}
         bind:value={most}
-      /> jobs at a time</label
-    >
+      /> jobs at a time
+    </label>
   </p>
   <p>
-    <label
-      >Start at most <input
+    <label>
+      Start at most <input
         {...FIELD}
         readonly={!isFilled}
         data-testid="{TESTID}.max"
         aria-invalid={isWrong(max)}
         bind:value={max}
-      /> jobs</label
-    >
-    <label
-      >every <input
+      /> jobs
+    </label>
+    <label>
+      every <input
         {...FIELD}
         readonly={!isFilled}
         inputmode="text"
         data-testid="{TESTID}.time"
         aria-invalid={timeWrong}
         bind:value={time}
-      /></label
-    >
+      />
+    </label>
     <small class="t2 num">{parsedDuration(time)}</small>
   </p>
   <p>
@@ -122,10 +122,9 @@
   {#if wrong}<p class="bad" role="status">{wrong}</p>{/if}
   {#if groups.value?.rows.length}
     <table class="num" data-testid="{TESTID}.groups">
-      <thead
-        ><tr><th>Group</th><th>Waiting</th><th>Active</th><th>Limits</th><th><span class="sr">Actions</span></th></tr
-        ></thead
-      >
+      <thead>
+        <tr><th>Group</th><th>Waiting</th><th>Active</th><th>Limits</th><th><span class="sr">Actions</span></th></tr>
+      </thead>
       <tbody>
         {#each groups.value.rows as row (row.name)}
           <tr data-group={row.name}>
@@ -141,8 +140,10 @@
                   type="button"
                   disabled={!live.canAct}
                   aria-label="{row.paused ? 'Resume' : 'Pause'} group {visible(row.name)}"
-                  onclick={() => void pause(row.name, !row.paused)}>{row.paused ? 'Resume' : 'Pause'}</button
+                  onclick={() => void pause(row.name, !row.paused)}
                 >
+                  {row.paused ? 'Resume' : 'Pause'}
+                </button>
               {/if}
             </td>
           </tr>

@@ -52,20 +52,20 @@
     {/if}
   </span>
 {:else if column === 'note'}
-  <span class="hstack"
-    ><StatusBadge {row} />{#if rateBesideStatus(row)}<span class="sub" title="Rate limit: {rateOf(row)}"
-        >{rateBesideStatus(row)}</span
-      >{/if}</span
-  >
+  <span class="hstack">
+    <StatusBadge {row} />{#if rateBesideStatus(row)}<span class="sub" title="Rate limit: {rateOf(row)}">
+        {rateBesideStatus(row)}
+      </span>{/if}
+  </span>
 {:else if isCount(column) && !isKnown(row, column)}
   <Unknown />
 {:else if isCount(column)}
   {@const value = row[column] ?? 0}
-  <span class:t3={value === 0} class:bad={column === 'failed' && value > 0} class:medium={column === 'waiting'}
-    >{count(value)}</span
-  >{#if column === 'active' && row.limits.concurrency !== null}<span class="t3" title="Concurrency limit"
-      >&nbsp;/&nbsp;{count(row.limits.concurrency)}</span
-    >{/if}
+  <span class:t3={value === 0} class:bad={column === 'failed' && value > 0} class:medium={column === 'waiting'}>
+    {count(value)}
+  </span>{#if column === 'active' && row.limits.concurrency !== null}<span class="t3" title="Concurrency limit">
+      &nbsp;/&nbsp;{count(row.limits.concurrency)}
+    </span>{/if}
 {:else if column === 'collapsed'}
   <span class="t2">{duplicateShare()}</span>
 {:else if column === 'oldest' && row.oldestWaitingAt !== null}

@@ -98,10 +98,10 @@
 >
   {#each PARTS as [title, id, label, rows] (id)}
     <h3>{title}</h3>
-    <label class="row"
-      ><input type="checkbox" role="switch" bind:checked={draft[id]} data-testid="queues.settings.{id}" />
-      {label}</label
-    >
+    <label class="row">
+      <input type="checkbox" role="switch" bind:checked={draft[id]} data-testid="queues.settings.{id}" />
+      {label}
+    </label>
     {#each rows as [row, text, kind] (row)}
       <label class="row">
         <span>{text}</span>
@@ -112,9 +112,9 @@
           aria-invalid={read(texts[row] ?? '', kind) === undefined}
           data-testid="queues.settings.{row}"
         />
-        <small class="t2 num" data-testid="queues.settings.{row}.parsed"
-          >{kind === 'count' ? '' : parsedDuration(texts[row] ?? '')}</small
-        >
+        <small class="t2 num" data-testid="queues.settings.{row}.parsed">
+          {kind === 'count' ? '' : parsedDuration(texts[row] ?? '')}
+        </small>
       </label>
     {/each}
   {/each}

@@ -31,9 +31,9 @@
     <b class="cut"><QueueName id={row.name} /></b>
     <div class="facts chips">
       <StatusBadge {row} />
-      {#if row.limits.concurrency !== null}<span class="t2"
-          >{count(row.active)} of {count(row.limits.concurrency)} active</span
-        >{/if}
+      {#if row.limits.concurrency !== null}<span class="t2">
+          {count(row.active)} of {count(row.limits.concurrency)} active
+        </span>{/if}
       {#if rateBesideStatus(row)}<span class="t2">rate limit: {rateOf(row)}</span>{/if}
       {#if row.workerConnections}
         <button class="link" type="button" aria-expanded={showsWorkers} onclick={() => (showsWorkers = !showsWorkers)}>
@@ -42,9 +42,9 @@
       {:else if row.workers !== null}<span class="t2">{plural(row.workers, 'worker')}</span>
       {:else}<span class="t3">workers unknown</span>{/if}
       <span class="t2">{row.unknown?.includes('keys') ? 'at least ' : ''}{plural(row.keys, 'key')} held</span>
-      {#if row.oldestWaitingAt !== null}<span class="t2"
-          >oldest waiting job: {age(timeSince(row.oldestWaitingAt) - row.oldestWaitingAt)}</span
-        >{/if}
+      {#if row.oldestWaitingAt !== null}<span class="t2">
+          oldest waiting job: {age(timeSince(row.oldestWaitingAt) - row.oldestWaitingAt)}
+        </span>{/if}
       <Sparkline at={queues.value?.now ?? 0} added={row.added} ended={row.ended} />
     </div>
     <MoreMenu testid="queues" label="Actions for queue {queueText(row.name)}" actions={ACTIONS} {row} />

@@ -15,9 +15,9 @@
       {#each workers as { address, name, connectedAt }, index (index)}
         <tr>
           <td class="mono">{address}</td>
-          <td
-            >{#if connectedAt === null}<Unknown />{:else}{age(timeSince(connectedAt) - connectedAt)}{/if}</td
-          >
+          <td>
+            {#if connectedAt === null}<Unknown />{:else}{age(timeSince(connectedAt) - connectedAt)}{/if}
+          </td>
           <td>{name}</td>
         </tr>
       {/each}

@@ -244,9 +244,9 @@
     {/if}
   {/snippet}
   {#snippet mark(row)}
-    <span class="pair {isOrdinary(row) ? 't3' : `toned tone-${toneOf(row)}`}"
-      ><Icon name={CHIPS[row.chip].icon} size={16} /></span
-    >
+    <span class="pair {isOrdinary(row) ? 't3' : `toned tone-${toneOf(row)}`}">
+      <Icon name={CHIPS[row.chip].icon} size={16} />
+    </span>
   {/snippet}
   {#snippet cell(row, column, width)}
     {#if column === 'when'}
@@ -261,8 +261,9 @@
           <span
             class="badge tone-gray push"
             title="{count(row.group.count)} {grouped ? 'adds within 10s' : 'adds of this schedule'}"
-            >×{brief(row.group.count)}</span
           >
+            ×{brief(row.group.count)}
+          </span>
         {/if}
       </div>
     {:else if column === 'what'}<DecisionCell {row} {width} {compact} />
@@ -302,8 +303,10 @@
         <button
           class="btn"
           type="button"
-          onclick={() => openComposer({ queue: 'emails', name: 'test', dataText: '{}' })}>Add a test job…</button
+          onclick={() => openComposer({ queue: 'emails', name: 'test', dataText: '{}' })}
         >
+          Add a test job…
+        </button>
       </div>
     {/if}
   {/snippet}

@@ -121,8 +121,10 @@
           class="btn"
           type="button"
           data-testid="history.show.{field}"
-          onclick={() => go('jobs', { queue, q: rangeFilter(field, selected) })}>{label}</button
+          onclick={() => go('jobs', { queue, q: rangeFilter(field, selected) })}
         >
+          {label}
+        </button>
       {/each}
       <button
         class="btn ghost icon"
@@ -130,8 +132,10 @@
         aria-label="Clear selection"
         title="Clear selection"
         data-testid="history.clear"
-        onclick={() => select(null)}><Icon name="close" size={16} /></button
+        onclick={() => select(null)}
       >
+        <Icon name="close" size={16} />
+      </button>
     </div>
   {/if}
   {#if view && range}

@@ -251,9 +251,9 @@
 
 {#snippet copyButtons()}
   {#if lastChange && !params.open}
-    <button class="btn" type="button" data-testid="jobs.eraseCopies" {@attach handsOverFocus} onclick={erase}
-      >Erase copies…</button
-    >
+    <button class="btn" type="button" data-testid="jobs.eraseCopies" {@attach handsOverFocus} onclick={erase}>
+      Erase copies…
+    </button>
     {#if pager.last?.canBringBack}
       <button
         class="btn"
@@ -323,8 +323,10 @@
         class="btn"
         type="button"
         title="Show all removed jobs"
-        onclick={() => setParams({ change: '' })}>One change <Icon name="close" size={12} /></button
-      >{/if}
+        onclick={() => setParams({ change: '' })}
+      >
+        One change <Icon name="close" size={12} />
+      </button>{/if}
     {#if queue}
       <button
         class="btn"
@@ -351,9 +353,9 @@
       {#if row.key}
         <span class="pair key {row.key.held ? 't2' : 't3'}">
           {#if row.key.held}<TimeLeft expiresAt={row.key.expiresAt} ttlMs={row.key.ttlMs} brief />
-          {:else if !row.key.isUnknown}<span class="pair" title="This job no longer holds the key"
-              ><Icon name="unlock" size={16} /><span class="sr">No longer held:</span></span
-            >{/if}
+          {:else if !row.key.isUnknown}<span class="pair" title="This job no longer holds the key">
+              <Icon name="unlock" size={16} /><span class="sr">No longer held:</span>
+            </span>{/if}
           <Ident text={row.key.key} room={width - ICON_PX} />
         </span>
       {/if}
@@ -362,28 +364,33 @@
     {:else if column === 'size'}
       {#if row.largeBytes !== null}<span class="t2 num" data-testid="jobs.size">{bytes(row.largeBytes)}</span>{/if}
     {:else if column === 'attempts'}
-      {#if row.stalls > 0}<span class="warn" title="Lost its worker or lock {plural(row.stalls, 'time')}"
-          ><Icon name="warn" size={12} /><span class="num">{row.stalls}</span></span
-        >{/if}
+      {#if row.stalls > 0}<span class="warn" title="Lost its worker or lock {plural(row.stalls, 'time')}">
+          <Icon name="warn" size={12} /><span class="num">{row.stalls}</span>
+        </span>{/if}
       {#if row.attemptsUnknown}<Unknown />
-      {:else}<span class="t3 gap-left">{row.attemptsMade}{row.attemptsMax === null ? '' : `/${row.attemptsMax}`}</span
-        >{/if}
-    {:else if column === 'created'}<span class="t3"
-        >{#if row.createdAt !== null}<Moment at={row.createdAt} ago />{/if}</span
-      >
-    {:else if column === 'removed'}<span class="t3"
-        >{#if row.removed}<Moment at={row.removed.at} ago />{/if}</span
-      >
+      {:else}<span class="t3 gap-left">
+          {row.attemptsMade}{row.attemptsMax === null ? '' : `/${row.attemptsMax}`}
+        </span>{/if}
+    {:else if column === 'created'}<span class="t3">
+        {#if row.createdAt !== null}<Moment at={row.createdAt} ago />{/if}
+      </span>
+    {:else if column === 'removed'}<span class="t3">
+        {#if row.removed}<Moment at={row.removed.at} ago />{/if}
+      </span>
     {:else if column === 'when'}<span class="t3"><JobWhen {row} /></span>
     {:else if column === 'worker'}
       {#if row.holder}
-        <span class:warn={row.holder.goneSince !== null} title={visible(row.holder.client ?? 'Connection closed')}
-          >{workerOf(row)}</span
-        >
+        <span class:warn={row.holder.goneSince !== null} title={visible(row.holder.client ?? 'Connection closed')}>
+          {workerOf(row)}
+        </span>
       {/if}
-    {:else if column === 'progress'}<span class="t2 num" title={visible(row.progress ?? '')} data-testid="jobs.progress"
-        >{visible(row.progress ?? '')}</span
+    {:else if column === 'progress'}<span
+        class="t2 num"
+        title={visible(row.progress ?? '')}
+        data-testid="jobs.progress"
       >
+        {visible(row.progress ?? '')}
+      </span>
     {:else if column === 'lease'}{#if row.holder}<LeaseLeft holder={row.holder} />{/if}
     {:else if column === 'reason'}
       {#if row.reason}<span class="t2" title={row.reason}>{REASONS[row.reason] ?? row.reason}</span>{/if}
@@ -409,9 +416,9 @@
     {:else if jobState === ''}<p>Jobs appear here when clients add them.</p>
     {:else}
       {#if NOTHING[jobState]}<p><Sentence text={NOTHING[jobState] ?? ''} /></p>{/if}
-      <button class="btn" type="button" data-testid="jobs.showAll" onclick={() => setParams({ state: '' })}
-        >Show all jobs</button
-      >
+      <button class="btn" type="button" data-testid="jobs.showAll" onclick={() => setParams({ state: '' })}>
+        Show all jobs
+      </button>
     {/if}
   {/snippet}
   {#snippet drawer(open, close)}

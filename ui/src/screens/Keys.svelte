@@ -224,18 +224,19 @@
       <span
         class:t3={row.collapsed === 0}
         title={row.dataDiffers > 0 ? `${count(row.dataDiffers)} with a different payload` : undefined}
-        >{count(row.collapsed)}</span
       >
+        {count(row.collapsed)}
+      </span>
     {:else if column === 'strategy'}<span class="t2">{strategyName(row.strategy)}</span>
-    {:else if column === 'age'}<span class="t2"
-        >{#if row.registeredAt !== null}<Moment at={row.registeredAt} />{/if}</span
-      >
+    {:else if column === 'age'}<span class="t2">
+        {#if row.registeredAt !== null}<Moment at={row.registeredAt} />{/if}
+      </span>
     {:else if column === 'generation'}<span class="t2">{row.generation}</span>
     {:else if column === 'extended'}{count(row.extended)}
     {:else if column === 'replaced'}{count(row.replaced)}
-    {:else if column === 'client'}<span class="t2" title={visible(row.lastDecision?.client ?? '')}
-        >{visible(row.lastDecision?.client ?? '')}</span
-      >
+    {:else if column === 'client'}<span class="t2" title={visible(row.lastDecision?.client ?? '')}>
+        {visible(row.lastDecision?.client ?? '')}
+      </span>
     {:else if column === 'last'}
       {#if row.lastDecision}
         <span class="t3" title="By {visible(row.lastDecision.client)}">

@@ -248,16 +248,20 @@
           aria-label="Previous step"
           title="Previous step (←)"
           data-testid="playground.stepBack"
-          onclick={() => play.step(-1)}><Icon name="right" /></button
+          onclick={() => play.step(-1)}
         >
+          <Icon name="right" />
+        </button>
         <button
           class="btn icon"
           type="button"
           aria-label="Next step"
           title="Next step (→)"
           data-testid="playground.step"
-          onclick={() => play.step(1)}><Icon name="right" /></button
+          onclick={() => play.step(1)}
         >
+          <Icon name="right" />
+        </button>
         <button
           class="btn primary run"
           type="button"
@@ -271,8 +275,8 @@
       </div>
       <EditBar {scenario} />
       <Lanes {run} {scenario} t={play.t} editing={showsControls} oncode={showCode}>
-        {#if showsControls}<Controls bind:next onadd={add} />{/if}</Lanes
-      >
+        {#if showsControls}<Controls bind:next onadd={add} />{/if}
+      </Lanes>
       <Story {run} />
     </div>
     {#if showsControls}<PlayLog {run} />{/if}

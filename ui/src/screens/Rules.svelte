@@ -117,16 +117,20 @@
         type="button"
         disabled={isOutdated}
         data-testid="whatif.code"
-        onclick={() => (showingCode = true)}><Icon name="code" size={16} />Copy as code…</button
+        onclick={() => (showingCode = true)}
       >
+        <Icon name="code" size={16} />Copy as code…
+      </button>
       {#if !live.readOnly}
         <button
           class="btn primary"
           type="button"
           disabled={isOutdated}
           data-testid="whatif.use"
-          onclick={() => (applying = true)}>Apply rule…</button
+          onclick={() => (applying = true)}
         >
+          Apply rule…
+        </button>
       {/if}
     </div>
   {/if}
@@ -149,9 +153,9 @@
           {#if view.adds > 0}
             <p class="sub num">
               As of {clock(view.now, view.now, settings.times === 'utc', false)}
-              <button class="link" type="button" data-testid="whatif.again" onclick={() => void simulate()}
-                >Refresh</button
-              >
+              <button class="link" type="button" data-testid="whatif.again" onclick={() => void simulate()}>
+                Refresh
+              </button>
             </p>
           {/if}
         </Answer>

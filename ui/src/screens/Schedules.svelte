@@ -244,24 +244,26 @@
             title={row.note ??
               (row.finished
                 ? `Run limit reached. The schedule will be deleted: ${momentTitle(row.nextRun)}`
-                : momentTitle(row.nextRun))}>{nextRun(row)}</span
+                : momentTitle(row.nextRun))}
           >
+            {nextRun(row)}
+          </span>
         {:else if column === 'executions' && row.executionsUnknown}<Unknown />
-        {:else if column === 'executions'}<span class="num" class:t3={row.executions === 0}
-            >{count(row.executions)}{row.limit === null ? '' : ` of ${count(row.limit)}`}</span
-          >
+        {:else if column === 'executions'}<span class="num" class:t3={row.executions === 0}>
+            {count(row.executions)}{row.limit === null ? '' : ` of ${count(row.limit)}`}
+          </span>
         {:else if column === 'last'}
           {#if row.lastAt !== null}
-            <span class="pair"
-              ><Moment at={row.lastAt} ago />
-              {#if row.last}<span class={['rejected', 'failed'].includes(row.last) ? 'warn' : 't2'}
-                  >({row.last}{#if row.lastJob && !isBullMq(row.queue)}{row.last === 'added' ? '' : ','} job <Ident
+            <span class="pair">
+              <Moment at={row.lastAt} ago />
+              {#if row.last}<span class={['rejected', 'failed'].includes(row.last) ? 'warn' : 't2'}>
+                  ({row.last}{#if row.lastJob && !isBullMq(row.queue)}{row.last === 'added' ? '' : ','} job <Ident
                       text={row.lastJob}
                       id
                       max={9}
-                    />{/if})</span
-                >{/if}</span
-            >
+                    />{/if})
+                </span>{/if}
+            </span>
           {/if}
         {:else if column === 'actions'}
           <MoreMenu testid="schedules" label="Actions for schedule {visible(row.name)}" actions={ACTIONS} {row} />
@@ -278,9 +280,9 @@
           onclear={() => setParams({ q: '' })}
         >
           <p>
-            A schedule adds jobs at a fixed interval or according to a cron pattern. Create one from a client with <code
-              >upsertJobScheduler</code
-            >.
+            A schedule adds jobs at a fixed interval or according to a cron pattern. Create one from a client with <code>
+              upsertJobScheduler
+            </code>.
           </p>
         </Empty>
       {/snippet}

@@ -52,8 +52,8 @@
     <p class="callout tone-warn">
       <Icon name="warn" />
       <span>
-        Any computer that can reach {isWildcard(host) ? 'this one on any network' : host} will be able to connect with a
-        token. {view.tls ? 'Connections use TLS.' : 'TLS is off, so tokens and payloads are sent unencrypted.'}
+        Any computer that can reach {isWildcard(host) ? 'this one on any network' : host} will be able to connect with a token.
+        {view.tls ? 'Connections use TLS.' : 'TLS is off, so tokens and payloads are sent unencrypted.'}
       </span>
     </p>
   {:else}<p class="t2">Only programs on this computer can connect to a loopback address.</p>{/if}

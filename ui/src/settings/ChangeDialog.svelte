@@ -52,12 +52,12 @@
   </form>
   {#snippet footer()}
     <ConnectionLabel target={LOCAL} />
-    <button class="btn ghost" type="button" data-testid="{testid}.cancel" onclick={onclose}
-      >{busy ? 'Hide' : 'Cancel'}</button
-    >
-    <button class="btn primary" {form} aria-disabled={busy} aria-busy={busy} data-testid="{testid}.confirm"
-      >{busy ? 'Working…' : verb}</button
-    >
+    <button class="btn ghost" type="button" data-testid="{testid}.cancel" onclick={onclose}>
+      {busy ? 'Hide' : 'Cancel'}
+    </button>
+    <button class="btn primary" {form} aria-disabled={busy} aria-busy={busy} data-testid="{testid}.confirm">
+      {busy ? 'Working…' : verb}
+    </button>
   {/snippet}
 </Modal>
 

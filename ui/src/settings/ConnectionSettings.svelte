@@ -25,16 +25,18 @@
           class="btn"
           type="button"
           data-testid="settings.connection.edit"
-          onclick={() => editConnection(connection.address)}>Edit connection…</button
+          onclick={() => editConnection(connection.address)}
         >
+          Edit connection…
+        </button>
       {/if}
     </SettingRow>
   </SettingsGroup>
   <SettingsGroup title="Local broker">
     <SettingRow label="Settings and data" description="Hidden on a remote connection.">
-      <button class="btn" type="button" data-testid="settings.local" onclick={() => goHome('settings')}
-        >Switch to local broker</button
-      >
+      <button class="btn" type="button" data-testid="settings.local" onclick={() => goHome('settings')}>
+        Switch to local broker
+      </button>
     </SettingRow>
   </SettingsGroup>
 </SettingsColumn>

@@ -44,8 +44,10 @@
       type="button"
       disabled={!live.canAct || counts.queues === 0}
       data-testid="settings.data.empty"
-      onclick={() => ask('queues')}>Delete queues…</button
+      onclick={() => ask('queues')}
     >
+      Delete queues…
+    </button>
   </SettingRow>
   <SettingRow label="Reset data" description="Switch the local broker to an empty database.">
     <button
@@ -53,8 +55,10 @@
       type="button"
       disabled={!live.canAct}
       data-testid="settings.startAfresh"
-      onclick={() => ask('reset')}>Reset data…</button
+      onclick={() => ask('reset')}
     >
+      Reset data…
+    </button>
   </SettingRow>
 </SettingsGroup>
 {#if report}<TaskReport text={report.message} ok={report.ok} testid="settings.startAfresh.done" />{/if}

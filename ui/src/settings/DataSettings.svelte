@@ -95,8 +95,10 @@
       disabled={!live.canAct}
       aria-disabled={busy || !live.canAct}
       data-testid="settings.{name}"
-      onclick={() => begin(name)}>{FILE_TASKS[name].verb}…</button
+      onclick={() => begin(name)}
     >
+      {FILE_TASKS[name].verb}…
+    </button>
   </SettingRow>
 {/snippet}
 
@@ -109,9 +111,9 @@
           <br /><span class="warn">This database is deleted when you open another one or quit Onceover.</span>
         {/if}
       {:else}
-        <span class="warn" data-testid="settings.memory"
-          >In memory only. All data is deleted when the broker stops.</span
-        >
+        <span class="warn" data-testid="settings.memory">
+          In memory only. All data is deleted when the broker stops.
+        </span>
       {/if}
     {/snippet}
     {#if hasFile}<SettingMenu label="Manage" testid="settings.data" commands={databaseCommands} />{/if}

@@ -59,8 +59,10 @@
     type="button"
     aria-label="{text} {label}"
     data-testid="settings.{name}.open"
-    onclick={() => (dialogs[name] = true)}>{text}…</button
+    onclick={() => (dialogs[name] = true)}
   >
+    {text}…
+  </button>
 {/snippet}
 
 <SettingsGroup title="Server">
@@ -79,8 +81,9 @@
       ? 'Optional. BullMQ and Bull can use the address above.'
       : 'BullMQ and Bull cannot use the address above.'}
   >
-    {#if overview.redis.port !== null}<code class="t2" data-testid="settings.redis.port">{overview.redis.port}</code
-      >{/if}
+    {#if overview.redis.port !== null}<code class="t2" data-testid="settings.redis.port">
+        {overview.redis.port}
+      </code>{/if}
     <Switch
       label="Extra Redis port"
       testid="settings.redis"
@@ -97,9 +100,9 @@
     {#if view.httpUrl !== null}<CopyButton text={view.httpUrl} what="the HTTP API address" />{/if}
     {#if view.pageLink !== null}
       {@const link = view.pageLink}
-      <button class="btn" type="button" onclick={() => copyText(link, 'the link, which contains a secret token')}
-        >Copy web UI link</button
-      >
+      <button class="btn" type="button" onclick={() => copyText(link, 'the link, which contains a secret token')}>
+        Copy web UI link
+      </button>
     {/if}
     <!-- The web UI cannot turn off the server that serves it. -->
     {#if view.kept && shell}

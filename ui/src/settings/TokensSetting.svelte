@@ -51,9 +51,9 @@
       </li>
     {/each}
   </ul>
-  <button class="link" type="button" aria-pressed={shown} onclick={() => (shown = !shown)}
-    >{shown ? 'Hide tokens' : 'Show tokens'}</button
-  >
+  <button class="link" type="button" aria-pressed={shown} onclick={() => (shown = !shown)}>
+    {shown ? 'Hide tokens' : 'Show tokens'}
+  </button>
 {/if}
 {#if !live.readOnly}
   <form
@@ -75,9 +75,9 @@
       bind:value={token}
     />
     <button class="btn" type="button" data-testid="settings.token.generate" onclick={invent}>Generate</button>
-    <button class="btn primary" disabled={token.trim() === '' || !live.canAct} data-testid="settings.token.add"
-      >Add token</button
-    >
+    <button class="btn primary" disabled={token.trim() === '' || !live.canAct} data-testid="settings.token.add">
+      Add token
+    </button>
   </form>
   {#if problem !== null}
     <p class="callout tone-danger" role="alert" data-testid="settings.tokens.error">

@@ -98,19 +98,21 @@
               aria-label="Remove webhook {visible(row.url)}"
               disabled={!live.canAct}
               data-testid="webhooks.remove"
-              onclick={() => (removing = row)}>Remove…</button
+              onclick={() => (removing = row)}
             >
+              Remove…
+            </button>
           {/if}
         </div>
         <div class="sub below">
           {summary(row)} ·
-          <span class="num" class:t3={row.successes === 0} data-testid="webhooks.taken"
-            >{count(row.successes)} delivered</span
-          >
+          <span class="num" class:t3={row.successes === 0} data-testid="webhooks.taken">
+            {count(row.successes)} delivered
+          </span>
           ·
-          <span class="num" class:t3={row.failures === 0} class:bad={row.failures > 0} data-testid="webhooks.failed"
-            >{count(row.failures)} failed</span
-          >
+          <span class="num" class:t3={row.failures === 0} class:bad={row.failures > 0} data-testid="webhooks.failed">
+            {count(row.failures)} failed
+          </span>
           {#if row.lastTriggered !== null}<span class="t3">· Last sent <Moment at={row.lastTriggered} ago /></span>{/if}
         </div>
         {#if row.lastError !== null}
@@ -179,8 +181,10 @@
         ? `The limit is ${plural(hooks.value.most, 'webhook')}`
         : undefined}
       data-testid="webhooks.add"
-      onclick={() => (adding = true)}>Add webhook…</button
+      onclick={() => (adding = true)}
     >
+      Add webhook…
+    </button>
   {/if}
 {/if}
 

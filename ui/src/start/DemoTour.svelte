@@ -64,8 +64,10 @@
             href={hrefTo(
               stop.screen,
               'key' in stop ? { open: joinKey(queue, stop.key) } : { q: term('queue', queue, '=') },
-            )}>{stop.link}</a
+            )}
           >
+            {stop.link}
+          </a>
         {/if}
       </li>
     {/each}

@@ -93,13 +93,15 @@
         class="link push"
         type="button"
         data-testid="start.duplicate"
-        onclick={() => go('adds', { open: String(duplicate.seq) })}>Explain the duplicate</button
+        onclick={() => go('adds', { open: String(duplicate.seq) })}
       >
+        Explain the duplicate
+      </button>
     {:else if hasClient && overview.firstAddSeq !== null}
       {@const open = String(overview.firstAddSeq)}
-      <button class="link push" type="button" data-testid="start.firstAdd" onclick={() => go('adds', { open })}
-        >Show the first add</button
-      >
+      <button class="link push" type="button" data-testid="start.firstAdd" onclick={() => go('adds', { open })}>
+        Show the first add
+      </button>
     {/if}
   </div>
 </section>

@@ -122,7 +122,7 @@ function node({ httpUrl, needsToken }: Endpoint): Snippet {
     label: 'Node',
     language: 'typescript',
     install: null,
-    setup: 'No package is needed. Save this as add.mjs and run it with Node 18 or later.',
+    setup: 'No package is needed. Save this as add.mjs and run it with Node.',
     code: `const url = '${httpUrl}/queues/emails/jobs';
 const add = async () => {
   const response = await fetch(url, {

@@ -40,8 +40,10 @@
       type="button"
       aria-expanded={isOpen}
       data-testid={fold}
-      onclick={() => setUnfolded(fold, !isOpen)}>{isOpen ? 'Less' : 'More'}</button
+      onclick={() => setUnfolded(fold, !isOpen)}
     >
+      {isOpen ? 'Less' : 'More'}
+    </button>
   {/if}
 </p>
 

@@ -53,9 +53,9 @@
 </script>
 
 {#if rows.length > limit}
-  <button class="link" type="button" onclick={() => (limit += PAGE_ROWS)}
-    >{plural(rows.length - limit, 'earlier event')}</button
-  >
+  <button class="link" type="button" onclick={() => (limit += PAGE_ROWS)}>
+    {plural(rows.length - limit, 'earlier event')}
+  </button>
 {/if}
 <ol>
   {#each shown as row, index (index)}
@@ -67,9 +67,9 @@
         <i class:hollow={row.kind === 'unknown'}></i>
         <div>
           {#if row.events}
-            <button class="link" type="button" aria-expanded={isOpen} onclick={() => toggle(nameOf(row))}
-              ><Sentence text={row.text} /></button
-            >
+            <button class="link" type="button" aria-expanded={isOpen} onclick={() => toggle(nameOf(row))}>
+              <Sentence text={row.text} />
+            </button>
           {:else if row.seq !== undefined && !isSelected}<a href={hrefOf(row.seq)}><Sentence text={row.text} /></a>
           {:else}<Sentence text={row.text} />{/if}
           {#if row.detail}<div class="t2 detail"><Sentence text={row.detail} /></div>{/if}

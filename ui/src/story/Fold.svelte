@@ -20,8 +20,10 @@
     type="button"
     aria-expanded={isOpen}
     data-testid={testid}
-    onclick={() => setUnfolded(testid, !isOpen)}>{label}</button
+    onclick={() => setUnfolded(testid, !isOpen)}
   >
+    {label}
+  </button>
   <div hidden={!isOpen}>{@render children()}</div>
 </section>
 

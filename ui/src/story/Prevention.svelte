@@ -35,8 +35,10 @@
       type="button"
       title="Simulate your adds with this change. No job is added."
       data-testid="{screen}.tryIt"
-      onclick={() => compare({ ...history, trial })}>Try it</button
+      onclick={() => compare({ ...history, trial })}
     >
+      Try it
+    </button>
   {/if}
 {/snippet}
 
@@ -50,8 +52,10 @@
           type="button"
           aria-expanded={isOpen}
           data-testid={fold}
-          onclick={() => setUnfolded(fold, !isOpen)}>Other options</button
+          onclick={() => setUnfolded(fold, !isOpen)}
         >
+          Other options
+        </button>
       {:else if !changes[0].code}{@render tryIt(changes[0].trial)}{/if}
     </div>
     {#each changes as change, at (change.code)}

@@ -18,6 +18,9 @@ vi.stubGlobal('matchMedia', (media: string) => ({
   addEventListener: () => undefined,
   removeEventListener: () => undefined,
 }));
+// jsdom runs all frames from one timer, and never runs another frame if a test clears or fakes that timer.
+vi.stubGlobal('requestAnimationFrame', (draw: FrameRequestCallback) => setTimeout(() => draw(performance.now()), 16));
+vi.stubGlobal('cancelAnimationFrame', (frame: number) => clearTimeout(frame));
 Element.prototype.scrollTo ??= () => undefined;
 Element.prototype.scrollIntoView ??= () => undefined;
 Element.prototype.getAnimations ??= () => [];

@@ -58,22 +58,28 @@
               class="btn small"
               type="button"
               data-testid="whatif.rule.absorb"
-              onclick={() => preview(name, rule.rule, rule.text)}>Enforce rule…</button
+              onclick={() => preview(name, rule.rule, rule.text)}
             >
+              Enforce rule…
+            </button>
           {/if}
           <button
             class="btn small ghost"
             type="button"
             data-testid="whatif.rule.change"
-            onclick={() => onedit(name, rule.rule)}>Edit</button
+            onclick={() => onedit(name, rule.rule)}
           >
+            Edit
+          </button>
           {#if !live.readOnly}
             <button
               class="btn small ghost"
               type="button"
               data-testid="whatif.rule.stop"
-              onclick={() => preview(name, null, rule.text)}>Remove…</button
+              onclick={() => preview(name, null, rule.text)}
             >
+              Remove…
+            </button>
           {/if}
         </li>
       {/if}

@@ -49,10 +49,10 @@
   {#if view.withOwn > 0}
     <label class="note t2">
       <input type="checkbox" checked={own} data-testid="whatif.own" onchange={onown} />
-      <span
-        >{own ? 'Including' : 'Include'}
-        {plural(view.withOwn, 'add')} with a key or job ID. Rules do not apply to them.</span
-      >
+      <span>
+        {own ? 'Including' : 'Include'}
+        {plural(view.withOwn, 'add')} with a key or job ID. Rules do not apply to them.
+      </span>
     </label>
   {/if}
   {@render children()}

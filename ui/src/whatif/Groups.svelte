@@ -31,9 +31,9 @@
 <!-- svelte-ignore a11y_no_static_element_interactions (the arrow keys are for those who know them; Tab reaches all) -->
 <div class="groups" onkeydown={keydown}>
   <div class="group head" aria-hidden="true">
-    <span></span><span class="cut" title={shared}>{shared}</span><span>Result</span><span class="cut"
-      >Payload differences</span
-    >
+    <span></span><span class="cut" title={shared}>{shared}</span><span>Result</span><span class="cut">
+      Payload differences
+    </span>
   </div>
   {#each view.groups as group (seqOf(group))}
     {@const isOpen = open === seqOf(group)}
@@ -61,11 +61,11 @@
         >
           <span class="t2"><Moment at={add.at} log /></span>
           <WordMark word={CHIPS[add.chip]} />
-          <span class="cut" title={add.values.map(({ part, text }) => `${part} ${text}`).join('\n')}
-            >{#each add.values as { part, text, differs } (part)}<span class="value"
-                ><span class="t3">{part}</span> <span class:differs>{text}</span></span
-              >{/each}</span
-          >
+          <span class="cut" title={add.values.map(({ part, text }) => `${part} ${text}`).join('\n')}>
+            {#each add.values as { part, text, differs } (part)}<span class="value">
+                <span class="t3">{part}</span> <span class:differs>{text}</span>
+              </span>{/each}
+          </span>
         </button>
       {/each}
       {#if group.adds > group.first.length}

@@ -39,10 +39,10 @@
   <p class="rule"><Sentence {text} /></p>
   <p>
     The rule applies only to adds that have no key or job ID{#if programs.length > 0}. Affected clients:
-      {#each programs as program, i (program)}{i === 0 ? '' : i === programs.length - 1 ? ' and ' : ', '}<b
-          >{visible(program)}</b
-        >{/each}{/if}. You do not need to change your producers. A deduplicated add returns the existing job's ID, as if
-    the producer had set a key.
+      {#each programs as program, i (program)}{i === 0 ? '' : i === programs.length - 1 ? ' and ' : ', '}<b>
+          {visible(program)}
+        </b>{/each}{/if}. You do not need to change your producers. A deduplicated add returns the existing job's ID, as
+    if the producer had set a key.
   </p>
   {#each CHOICES as choice (choice.mark)}
     <label>
