@@ -216,10 +216,7 @@
 <svelte:window onkeydown={keydown} />
 
 <div
-  class="frame"
-  class:remote={connection}
-  class:narrow={settings.navCollapsed}
-  class:presenting={presentation.on}
+  class={['frame', { remote: connection, narrow: settings.navCollapsed, presenting: presentation.on }]}
   style:--environment={connection ? `var(--${colorOf(connection)}-fill)` : undefined}
 >
   {#if !presentation.on}

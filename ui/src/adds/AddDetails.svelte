@@ -79,13 +79,15 @@
     <p class="callout tone-danger notice" role="alert">{detail.error}</p>
   {/if}
   {#if add}
-    {@const row = linkedRow(add)}
-    {@const history =
+    {const row = $derived(linkedRow(add))}
+    {const history = $derived(
       row.queue && (hasKey(row) || row.idKind === 'jobId')
         ? { queue: row.queue, key: row.idText, jobId: row.idKind === 'jobId', seq: row.seq }
-        : undefined}
-    {@const isDiffComplete =
-      isCompared && ((hasLog && !isBullMq(row.queue)) || (add.data?.complete && add.ownerData?.complete))}
+        : undefined,
+    )}
+    {const isDiffComplete = $derived(
+      isCompared && ((hasLog && !isBullMq(row.queue)) || (add.data?.complete && add.ownerData?.complete)),
+    )}
     <Outcome
       tone={toneOf(row)}
       icon={row.work?.heading ? STATUSES[row.status ?? 'unknown'].icon : CHIPS[row.chip].icon}
@@ -98,7 +100,7 @@
         links={linksOf(row)}
       />
       {#if row.status && row.work}
-        {@const word = STATUSES[row.status]}
+        {const word = $derived(STATUSES[row.status])}
         <p data-testid="adds.status" data-status={row.status}>
           <WordMark word={{ ...word, text: `${capitalized(word.text)}.` }} />
           <Sentence text={row.work.text} />
@@ -125,7 +127,7 @@
       </section>
     {/if}
     {#if add.output}
-      {@const what = row.status === 'failed' ? 'error' : 'result'}
+      {const what = $derived(row.status === 'failed' ? 'error' : 'result')}
       <section class="story-section">
         <div class="story-head"><h3>{capitalized(what)}</h3></div>
         <Payload text={add.output} what="the {what}" testid="adds.output" />

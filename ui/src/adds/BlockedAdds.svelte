@@ -40,8 +40,7 @@
     <span>{@render text(plural(page.value.total, 'add'))}</span>
     {#if !live.readOnly}
       <button
-        class="btn small push"
-        class:primary={isHighlighted}
+        class={['btn small push', { primary: isHighlighted }]}
         type="button"
         data-testid="{testid}.replay"
         onclick={() => (recovery.pending = { adds })}

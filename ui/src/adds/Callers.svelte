@@ -11,7 +11,7 @@
   <dt>{label}</dt>
   <dd data-testid={testid}>
     {#each callers as { file, line }, index (index)}
-      {@const location = visible(`${file}:${line}`)}
+      {const location = $derived(visible(`${file}:${line}`))}
       <button class="link" type="button" title="Copy the location" onclick={() => copyText(location, 'the location')}>
         {#if index > 0}<span class="t2">from</span>{/if} <code>{location}</code>
       </button>

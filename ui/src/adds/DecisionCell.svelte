@@ -14,9 +14,7 @@
 </script>
 
 <p
-  class:compact
-  class:t3={!word}
-  class:wraps={lines > 1}
+  class={{ compact, t3: !word, wraps: lines > 1 }}
   style:--lines={lines}
   title={plainText(row.why)}
   data-testid="adds.sentence"
@@ -29,11 +27,15 @@
     />{:else}{sentence.slice(word.length)}{/if}
 </p>
 {#if warning}<p
-    class="warning"
-    class:settled={!!row.lost && ['completed', 'pending', 'superseded'].includes(row.status ?? '')}
-    class:failed={hasFailed(row)}
-    class:compact
-    class:wraps={!compact}
+    class={[
+      'warning',
+      {
+        settled: !!row.lost && ['completed', 'pending', 'superseded'].includes(row.status ?? ''),
+        failed: hasFailed(row),
+        compact,
+        wraps: !compact,
+      },
+    ]}
     style:--lines={warningLines(row, width)}
     title={warning}
     data-testid="adds.lost"

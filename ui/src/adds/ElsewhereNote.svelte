@@ -35,7 +35,7 @@
   </p>
 {:else if place && at && !isProduction(at) && (place.unknown || place.closely)}
   <p class="line t2" data-testid="adds.unknown">
-    <span class:warn={place.closely?.trouble}>{place.closely?.trouble ?? place.unknown}</span>
+    <span class={{ warn: place.closely?.trouble }}>{place.closely?.trouble ?? place.unknown}</span>
     {#if place.closely}
       <button
         class="btn small push"

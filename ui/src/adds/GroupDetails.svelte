@@ -47,7 +47,7 @@
 <Drawer label="Grouped adds" testid="adds" {onclose}>
   {#snippet title()}Grouped adds{/snippet}
   {#if newest}
-    {@const oldest = rows.at(-1) ?? newest}
+    {const oldest = $derived(rows.at(-1) ?? newest)}
     <Outcome tone={toneOf(newest)} icon={CHIPS[newest.chip].icon} title={capitalized(CHIPS[newest.chip].text)}>
       <p>
         <b class="num" data-testid="adds.group.count">{plural(total, 'add')}</b> to

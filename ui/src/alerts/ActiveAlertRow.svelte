@@ -85,7 +85,7 @@
                   Mute only this kind of alert on this queue
                 </DropdownMenu.Item>
                 {#if alert.cause}
-                  {@const cause = alert.cause}
+                  {const cause = $derived(alert.cause)}
                   <DropdownMenu.Item
                     class="menu-item"
                     data-testid="alerts.mute.type"

@@ -168,8 +168,8 @@
       <h2 class="group-head">{view.mutedCauses.length > 0 ? 'Muted' : 'Muted queues'}</h2>
       <ul>
         {#each view.mutedQueues as mute (`${mute.only?.[0]}/${mute.queue}`)}
-          {@const { queue, only } = mute}
-          {@const name = `${only ? `${only[1]} in ` : ''}${queueText(queue)}`}
+          {const { queue, only } = $derived(mute)}
+          {const name = $derived(`${only ? `${only[1]} in ` : ''}${queueText(queue)}`)}
           <LogRow icon="mute" tone="gray" heading={name} data-testid="alerts.muted" data-queue={queue}>
             {mutedText(mute, view.now)}
             {#snippet end()}{@render unmute(

@@ -45,7 +45,7 @@
             </span>{/if}{:else}none yet{/if}
       </dd>
       <dt>Errors</dt>
-      <dd class:bad={process.errors > 0}>{count(process.errors)}</dd>
+      <dd class={{ bad: process.errors > 0 }}>{count(process.errors)}</dd>
       <dt>Connection IDs</dt>
       <dd>
         {process.connections

@@ -68,7 +68,7 @@
     {:else if column === 'connections'}<span class="num">{count(row.connections.length)}</span>
     {:else if column === 'rate'}<span class="t2 num" title="{count(row.commands)} total">{rate(row.commandsPerS)}</span>
     {:else if column === 'leases' && row.usesRedis}<Unknown />
-    {:else if column === 'leases'}<span class="num" class:t3={row.leases === 0}>{count(row.leases)}</span>
+    {:else if column === 'leases'}<span class={['num', { t3: row.leases === 0 }]}>{count(row.leases)}</span>
     {:else if column === 'errors'}<span class="num {row.errors > 0 ? 'bad' : 't3'}">{count(row.errors)}</span>
     {/if}
   {/snippet}

@@ -64,9 +64,9 @@
       <span class="t2" title={visible(row[column])}>{visible(row[column])}</span>
     {:else if column === 'seen'}<span class="t2"><Moment at={row.lastSeenAt} ago /></span>
     {:else if column === 'concurrency' || column === 'active' || column === 'processed' || column === 'failed'}
-      {@const value = row[column]}
+      {const value = $derived(row[column])}
       {#if value === null}<Unknown />
-      {:else}<span class="num" class:t3={value === 0} class:bad={column === 'failed' && value > 0}>
+      {:else}<span class={['num', { t3: value === 0, bad: column === 'failed' && value > 0 }]}>
           {count(value)}
         </span>{/if}
     {/if}

@@ -22,7 +22,7 @@
   );
 </script>
 
-<div class="block" class:flush>
+<div class={['block', { flush }]}>
   <!-- svelte-ignore a11y_no_noninteractive_tabindex (it scrolls, so the keyboard must reach it) -->
   <pre tabindex="0" style:height={height && `${height}px`} data-testid={testid}><Highlighted
       {text}

@@ -16,8 +16,7 @@
 {#each available(actions, row, can) as action (action.id)}
   <button
     type="button"
-    class="btn small"
-    class:danger={action.danger}
+    class={['btn small', { danger: action.danger }]}
     data-testid="{testid}.{action.id}"
     onclick={() => action.run?.(row)}
   >

@@ -17,8 +17,7 @@
 
 {#if supports('addJobs') && !live.readOnly}
   <button
-    class="btn"
-    class:primary
+    class={['btn', { primary }]}
     type="button"
     data-testid={testid}
     onclick={() => openComposer(queue ? { queue } : undefined)}

@@ -14,7 +14,7 @@
 
 <ul class="card">
   {#each rows as add (add.seq)}
-    {@const word = add.lead}
+    {const word = $derived(add.lead)}
     <li
       class="tone-{isOrdinary(add) ? 'gray' : toneOf(add)}"
       data-testid="adds.short"

@@ -50,8 +50,7 @@
     {/if}
   {/if}
   <button
-    class="link quiet hstack"
-    class:push={!place}
+    class={['link quiet hstack', { push: !place }]}
     type="button"
     data-testid="footer.shortcuts"
     onclick={onshortcuts}

@@ -80,14 +80,13 @@
   const isIncomplete = (screen: Screen) => incompleteNote(screen === 'jobs' ? 'queues' : screen) !== undefined;
 </script>
 
-<nav aria-label="Screens" class:collapsed>
+<nav aria-label="Screens" class={{ collapsed }}>
   {#each entries as entry (entry.screen)}
     {#if entry === firstAtBottom && hasQueues}
       <div class="queues" role="group" aria-label="Filter by queue">
         {#each queues.value?.rows ?? [] as { name } (name)}
           <button
-            class="hstack queue"
-            class:on={isSelected(name)}
+            class={['hstack queue', { on: isSelected(name) }]}
             type="button"
             aria-pressed={isSelected(name)}
             data-testid="nav.queue"
@@ -100,8 +99,7 @@
       </div>
     {/if}
     <a
-      class:on={route.place.screen === entry.screen}
-      class:bottom={entry === firstAtBottom}
+      class={{ on: route.place.screen === entry.screen, bottom: entry === firstAtBottom }}
       href={formatPlace({ ...route.place, screen: entry.screen, params: {} })}
       aria-current={route.place.screen === entry.screen ? 'page' : undefined}
       title={collapsed ? SCREEN_LABELS[entry.screen] : undefined}

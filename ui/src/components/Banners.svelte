@@ -98,7 +98,7 @@
   </Banner>
 {/if}
 {#if !place && live.overview?.redis.warning && route.place.screen !== 'playground' && !dismissed.includes(live.overview.redis.warning)}
-  {@const warning = live.overview.redis.warning}
+  {const warning = $derived(live.overview.redis.warning)}
   <Banner kind="warn" testid="banner.redis">
     <span><Sentence text={warning} /></span>
     <button class="btn" type="button" onclick={() => dismissed.push(warning)}>Dismiss</button>

@@ -50,8 +50,7 @@
   {#each forMany(actions, selection, total) as action (action.id)}
     <button
       type="button"
-      class="btn"
-      class:danger={action.danger}
+      class={['btn', { danger: action.danger }]}
       disabled={!canRunBulk(action)}
       data-testid="{testid}.bulk.{action.id}"
       onclick={() => action.bulk?.run(selection)}

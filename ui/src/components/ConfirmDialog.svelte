@@ -192,8 +192,7 @@
       </button>
     {:else}
       <button
-        class="btn primary"
-        class:danger
+        class={['btn primary', { danger }]}
         {form}
         aria-disabled={blocked !== null || busy}
         aria-busy={busy}

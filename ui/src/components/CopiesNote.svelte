@@ -5,4 +5,4 @@
   let { note }: { note: CopiesNote | undefined } = $props();
 </script>
 
-{#if note}<span class:warn={note.isWarning} data-testid="saved.note">{note.text}</span>{/if}
+{#if note}<span class={{ warn: note.isWarning }} data-testid="saved.note">{note.text}</span>{/if}

@@ -351,9 +351,7 @@
 <!-- A grid holds rows only, so a table with a sentence instead of rows is none. -->
 <!-- svelte-ignore a11y_no_noninteractive_tabindex (a grid is interactive; the rule does not know the role) -->
 <div
-  class="table"
-  class:dimmed={p.dimmed}
-  class:quiet={isFocusAutomatic}
+  class={['table', { dimmed: p.dimmed, quiet: isFocusAutomatic }]}
   style:--columns={template}
   style:--row="{size}px"
   role={isGrid ? 'grid' : 'group'}
@@ -420,7 +418,7 @@
       <div class="totals" role="row" aria-rowindex={p.total + 2} data-testid="{p.testid}.total">
         {#if p.selection}<div role="gridcell"></div>{/if}
         {#each columns as column (column.id)}
-          <div role="gridcell" class="cut" class:right={column.align === 'right'}>{@render p.footer(column.id)}</div>
+          <div role="gridcell" class={['cut', { right: column.align === 'right' }]}>{@render p.footer(column.id)}</div>
         {/each}
       </div>
     {/if}

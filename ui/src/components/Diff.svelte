@@ -27,11 +27,11 @@
       {:else if line.kind === 'same'}
         <div class="t2"><span class="sign"></span><span class="text">{line.text}</span></div>
       {:else}
-        {@const isAdded = (line.kind === 'left') === addedFirst}
-        {@const previous = shown[at - 1]}
+        {const isAdded = $derived((line.kind === 'left') === addedFirst)}
+        {const previous = $derived(shown[at - 1])}
         <div class="changed toned tone-{isAdded ? 'ok' : 'danger'}">
           <span class="sign" aria-hidden="true">{isAdded ? '+' : '-'}</span><span class="text">{line.text}</span>
-          <span class="label" class:sr={typeof previous === 'object' && previous.kind === line.kind}>
+          <span class={['label', { sr: typeof previous === 'object' && previous.kind === line.kind }]}>
             {isAdded ? addedLabel : removedLabel}
           </span>
         </div>

@@ -24,8 +24,7 @@
 <div class="actions" role="group" aria-label="Actions">
   {#if primary}
     <button
-      class="btn"
-      class:primary={isHighlighted}
+      class={['btn', { primary: isHighlighted }]}
       type="button"
       title={primary.key && `Shortcut: ${primary.key}`}
       data-testid="{testid}.{primary.id}"

@@ -90,7 +90,7 @@
   onDestroy(() => clearTimeout(timer));
 </script>
 
-<div class="box" class:problem={problem !== null} class:filled={text !== ''}>
+<div class={['box', { problem: problem !== null, filled: text !== '' }]}>
   <Icon name="search" size={16} />
   <div class="line">
     {#if wrong}
@@ -121,7 +121,7 @@
     />
   </div>
   <div class="below">
-    <ul id="{uid}-offers" role="listbox" aria-label="Suggestions" class:popup={offers.length > 0}>
+    <ul id="{uid}-offers" role="listbox" aria-label="Suggestions" class={{ popup: offers.length > 0 }}>
       {#each offers as offer, i (offer.text)}
         <!-- svelte-ignore a11y_click_events_have_key_events (the box handles the keys) -->
         <li

@@ -21,14 +21,14 @@
 </script>
 
 {#if room !== undefined}
-  <code class="cell" class:strong dir="auto" title={visible(own)} data-testid="ident">
+  <code class={['cell', { strong }]} dir="auto" title={visible(own)} data-testid="ident">
     {monoWidth(shown) <= room ? shown : cutToWidth(shown, end.at, room)}
   </code>
 {:else if max !== undefined}
-  <code class="flows" class:strong title={visible(own)} data-testid="ident">{middle(shown, max)}</code>
+  <code class={['flows', { strong }]} title={visible(own)} data-testid="ident">{middle(shown, max)}</code>
 {:else}
   <span class="room">
-    <code class:strong dir="auto" title={visible(own)} data-testid="ident" style:--n={end.width}>
+    <code class={{ strong }} dir="auto" title={visible(own)} data-testid="ident" style:--n={end.width}>
       <span class="head">{shown.slice(0, end.at)}</span>{shown.slice(end.at)}
     </code>
   </span>

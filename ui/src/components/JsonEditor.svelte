@@ -59,8 +59,8 @@
 </script>
 
 <!-- svelte-ignore a11y_no_static_element_interactions (it only keeps what is typed from acting as a shortcut) -->
-<div class="editor" class:fills data-testid={testid} onkeydown={keep}>
-  <div class="place" class:off={!editor} bind:this={place}></div>
+<div class={['editor', { fills }]} data-testid={testid} onkeydown={keep}>
+  <div class={['place', { off: !editor }]} bind:this={place}></div>
   {#if failed}
     <textarea class="field mono" aria-label={label} readonly={readOnly} bind:value></textarea>
   {:else if !editor}<pre class="t2">{value.slice(0, 4000)}</pre>{/if}

@@ -209,7 +209,7 @@
     data-key={id}
     onSelect={() => run(action)}
   >
-    <span class="hstack" class:t3={reason !== null}>
+    <span class={['hstack', { t3: reason !== null }]}>
       {#if tone}<i class="dot tone-{tone}"></i>{/if}
       <span class="cut">
         {visible(label)}

@@ -8,7 +8,7 @@
   const badge = $derived(queueBadge(id));
 </script>
 
-<span class:tagged={badge} title={queueText(id)}>
+<span class={{ tagged: badge }} title={queueText(id)}>
   {#if badge}<span class="cut">{visible(queueLabel(id))}</span>
     <span class="library" data-testid="library">{badge}</span>{:else}{visible(queueLabel(id))}{/if}
 </span>

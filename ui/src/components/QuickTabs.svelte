@@ -48,7 +48,7 @@
       onclick={() => onpick(tab.id)}
     >
       {tab.label}
-      <span class="count num" class:alert={tab.warn && (tab.n ?? 0) > 0}>{countOf(tab, brief)}</span>
+      <span class={['count num', { alert: tab.warn && (tab.n ?? 0) > 0 }]}>{countOf(tab, brief)}</span>
     </button>
   {/each}
   {#if rest.length > 0}

@@ -49,7 +49,7 @@
 </script>
 
 {#if at && loaded?.at === at}
-  {@const row = loaded.current ?? at.row}
+  {const row = $derived(loaded.current ?? at.row)}
   <DropdownMenu.Root open onOpenChange={(now) => !now && onclose()}>
     <DropdownMenu.Portal>
       <DropdownMenu.Content

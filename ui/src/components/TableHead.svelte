@@ -45,22 +45,22 @@
         data-testid="table.checkAll"
         onclick={() => oncheck?.()}
       >
-        <span class="check" class:on={checked !== 'none'}>
+        <span class={['check', { on: checked !== 'none' }]}>
           {#if checked === 'all'}<Icon name="check" size={12} />{:else if checked === 'some'}<i></i>{/if}
         </span>
       </button>
     </div>
   {/if}
   {#each columns as column (column.id)}
-    {@const sorted = column.sort !== undefined && column.sort === sort}
+    {const sorted = $derived(column.sort !== undefined && column.sort === sort)}
     <div
       role="columnheader"
-      class:right={column.align === 'right'}
+      class={{ right: column.align === 'right' }}
       title={column.title}
       aria-sort={sorted ? (reverse ? 'descending' : 'ascending') : undefined}
     >
       {#if column.sort !== undefined}
-        <button type="button" class:sorted onclick={() => onsort?.(column.sort!)}>
+        <button type="button" class={{ sorted }} onclick={() => onsort?.(column.sort!)}>
           <span class="cut">{column.label}</span>
           {#if sorted}<Icon name={reverse ? 'sortUp' : 'down'} size={12} />{/if}
         </button>
@@ -71,8 +71,7 @@
       {#if choice && !column.fixed}
         <!-- svelte-ignore a11y_no_static_element_interactions (for the pointer only; the menu of columns has the same) -->
         <span
-          class="edge"
-          class:dragged={dragged?.column.id === column.id}
+          class={['edge', { dragged: dragged?.column.id === column.id }]}
           data-testid="table.edge"
           data-column={column.id}
           onpointerdown={(event) => grab(event, column)}

@@ -33,13 +33,13 @@
   const topOf = (index: number) => p.offsets[index] ?? 0;
 </script>
 
-<div class="rows" class:wraps={p.wraps} role="presentation" style:padding-top="{topOf(start)}px">
+<div class={['rows', { wraps: p.wraps }]} role="presentation" style:padding-top="{topOf(start)}px">
   <!-- Keyed by position, so new rows at the top reuse the existing elements. -->
   {#each drawn as row, i (start + i)}
-    {@const index = start + i}
-    {@const key = p.rowKey(row)}
-    {@const heading = p.headings?.get(index)}
-    {@const selected = p.selection?.has(key)}
+    {const index = $derived(start + i)}
+    {const key = $derived(p.rowKey(row))}
+    {const heading = $derived(p.headings?.get(index))}
+    {const selected = $derived(p.selection?.has(key))}
     {#if heading}
       <!-- Each row states its own status, so screen readers can skip this. -->
       <div class="group-head" aria-hidden="true" data-testid="{p.testid}.section" style:height="{HEADING_HEIGHT}px">
@@ -48,10 +48,7 @@
       </div>
     {/if}
     <div
-      class="table-row"
-      class:open={key === p.open}
-      class:active={key === p.activeKey}
-      class:past={p.past?.has(key)}
+      class={['table-row', { open: key === p.open, active: key === p.activeKey, past: p.past?.has(key) }]}
       role="row"
       tabindex="-1"
       id="{p.uid}-{index}"
@@ -66,19 +63,18 @@
       {#if p.selection}
         <div
           role="gridcell"
-          class="box"
-          class:marked={p.mark && !p.selection.any}
+          class={['box', { marked: p.mark && !p.selection.any }]}
           data-check
           data-testid="{p.testid}.check"
         >
-          <span class="check" class:on={selected}>
+          <span class={['check', { on: selected }]}>
             {#if selected}<Icon name="check" size={12} />{/if}
           </span>
           {#if !p.selection.any}{@render p.mark?.(row)}{/if}
         </div>
       {/if}
       {#each p.columns as column (column.id)}
-        <div role="gridcell" class:cut={!column.fixed} class:right={column.align === 'right'}>
+        <div role="gridcell" class={{ cut: !column.fixed, right: column.align === 'right' }}>
           {@render p.cell(row, column.id, column.size - CELL_PADDING)}
         </div>
       {/each}

@@ -42,9 +42,7 @@
 </script>
 
 <span
-  class="left num"
-  class:bad={stuck && left === null}
-  class:t3={!stuck && left === null}
+  class={['left num', { bad: stuck && left === null, t3: !stuck && left === null }]}
   title={brief ? spoken : undefined}
 >
   {#if stuck && left === null}<Icon name="stateGone" size={16} />

@@ -25,7 +25,7 @@
       <span class="mark"><Icon name={ICONS[toast.kind]} /></span>
       <span class="text">
         {#if toast.target !== undefined && toast.target !== (route.place.at ?? '')}
-          {@const connection = placeOf(toast.target)}
+          {const connection = $derived(placeOf(toast.target))}
           <b data-testid="toast.target">{connection ? nameOf(connection) : 'Local broker'}:</b>
         {/if}
         <Sentence text={toast.text} />{#if toast.count > 1}<span class="t3 num">&nbsp;×{toast.count}</span>{/if}

@@ -14,7 +14,7 @@
 
 <span class="word" style:color="var(--{word.color})">
   <Icon name={word.icon} />
-  <span class="cut" class:t2={quiet} title={word.text.includes(' ') ? word.text : undefined}>{word.text}</span>
+  <span class={['cut', { t2: quiet }]} title={word.text.includes(' ') ? word.text : undefined}>{word.text}</span>
   {#if warn}<span class="warn"><Icon name="warn" size={13} /></span>{/if}
 </span>
 

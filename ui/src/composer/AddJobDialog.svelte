@@ -191,7 +191,7 @@
       {canSend && !composer.run?.going ? 'Cancel' : 'Done'}
     </button>
     {#if canSend}
-      {@const replaceable = blockingKey?.replaceable}
+      {const replaceable = $derived(blockingKey?.replaceable)}
       {#if wayOut}<ActionButton testid="composer.send" run={() => submit(true)}>Replay anyway</ActionButton>{/if}
       {#if replaceable}<button
           class="btn primary"

@@ -15,7 +15,7 @@
   wanted={expectedDuration}
 >
   {#snippet behind(wrong, text)}
-    <span class="sub num cut" class:bad={wrong}>
+    <span class={['sub num cut', { bad: wrong }]}>
       {#if wrong}Invalid{:else}{parsedDuration(text)}{/if}
     </span>
   {/snippet}

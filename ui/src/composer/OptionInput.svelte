@@ -54,16 +54,16 @@
 </script>
 
 {#if field.kind === 'duration'}
-  {@const { option } = field}
+  {const { option } = $derived(field)}
   <DurationField {...common} value={add[option]} onchange={(ms) => (add[option] = ms)} />
 {:else if field.kind === 'number'}
-  {@const { option, min, max } = field}
+  {const { option, min, max } = $derived(field)}
   <NumberField {...common} {min} {max} value={add[option]} onchange={(number) => (add[option] = number)} />
 {:else if field.kind === 'text'}
-  {@const { option } = field}
+  {const { option } = $derived(field)}
   <TextField {...common} value={add[option] ?? ''} onchange={(text) => (add[option] = text || null)} />
 {:else if field.kind === 'list'}
-  {@const { option } = field}
+  {const { option } = $derived(field)}
   <TextField
     {...common}
     placeholder="comma-separated"
@@ -74,7 +74,7 @@
     }}
   />
 {:else if field.kind === 'flag'}
-  {@const { option } = field}
+  {const { option } = $derived(field)}
   <CheckField {...common} checked={add[option]} onchange={(on) => (add[option] = on)} />
 {:else if field.kind === 'backoff'}
   <DurationField

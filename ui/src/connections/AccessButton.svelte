@@ -27,9 +27,7 @@
   </span>
 {:else if connection}
   <button
-    class="btn small"
-    class:tinted={isAllowed}
-    class:tone-warn={isAllowed}
+    class={['btn small', { tinted: isAllowed, 'tone-warn': isAllowed }]}
     type="button"
     title={isAllowed ? 'Switch back to read-only' : 'Allow changes…'}
     data-testid="header.changes"

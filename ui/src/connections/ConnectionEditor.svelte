@@ -235,7 +235,7 @@
               Delete connection
             </button>
           {:else}
-            {@const isBusy = draft.busy !== null}
+            {const isBusy = $derived(draft.busy !== null)}
             <button class="btn" type="button" aria-disabled={isBusy} data-testid="connect.test" onclick={test}>
               {draft.busy === 'test' ? 'Testing…' : 'Test connection'}
             </button>

@@ -70,7 +70,7 @@
           <DropdownMenu.Group>
             <DropdownMenu.GroupHeading class="menu-note">Connections</DropdownMenu.GroupHeading>
             {#each places.saved as saved (saved.id)}
-              {@const isCurrent = saved.address === current?.address}
+              {const isCurrent = $derived(saved.address === current?.address)}
               <DropdownMenu.Item
                 class="menu-item {isCurrent ? 'current' : ''}"
                 data-testid="places.recent"

@@ -23,8 +23,8 @@
 </script>
 
 {#each messages.list as message (message)}
-  {@const { kind, text, offer } = message}
-  {@const isError = kind === 'error'}
+  {const { kind, text, offer } = $derived(message)}
+  {const isError = $derived(kind === 'error')}
   <div
     class="callout tone-{isError ? 'danger' : 'ok'}"
     role={isError ? 'alert' : 'status'}

@@ -114,12 +114,13 @@
         <Dialog.Title level={2} class="modal-title text-lg">
           {#if typeof title === 'string'}{title}{:else}{@render title()}{/if}
         </Dialog.Title>
-        <div class="body vstack" class:stretched={height}>{@render children()}</div>
+        <div class={['body vstack', { stretched: height }]}>{@render children()}</div>
         {#if hasWarned}
           <p class="warn edits" role="alert" data-testid="{testid}.edits">Press Esc to discard your changes.</p>
         {/if}
         <DialogStatus {testid} onleave={leave} />
         {#if footer}
+          <!-- svelte-ignore a11y_no_static_element_interactions (it only filters the events of its buttons) -->
           <div class="footer hstack" onclickcapture={clickFooter} onkeydowncapture={ignoreRepetition}>
             {@render footer()}
           </div>

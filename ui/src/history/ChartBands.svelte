@@ -20,7 +20,7 @@
   </div>
 {/each}
 {#each bands as band, index (index)}
-  <div class="band tone-{band.tone}" class:thin={band.thin} style={place(band)} data-testid="history.band"></div>
+  <div class={[`band tone-${band.tone}`, { thin: band.thin }]} style={place(band)} data-testid="history.band"></div>
 {/each}
 {#if selected && overlaps(selected, range)}
   <div class="selected tone-accent" style={place(selected)} data-testid="history.selection"></div>

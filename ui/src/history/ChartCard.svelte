@@ -24,7 +24,7 @@
     <h2>{titleOf(spec, view.stepMs)}</h2>
     <ul class="num">
       {#each shownSeries(spec, view) as { metric, label, tone } (metric)}
-        {@const total = totalOf(view, metric)}
+        {const total = $derived(totalOf(view, metric))}
         <li>
           <i class="dot tone-{tone}"></i>{label}
           {#if total !== null}<b data-testid="history.{metric}">{legendValue(total)}</b>{spec.kind === 'bars'

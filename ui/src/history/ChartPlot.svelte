@@ -137,10 +137,10 @@
       </span>
     {/each}
     {#if cursor && cursorX !== null}
-      {@const index = cursor.index}
+      {const index = $derived(cursor.index)}
       <div class="crosshair" style:left="{cursorX}px">
         {#each spec.kind === 'bars' ? [] : spec.series as { metric, tone }, column (metric)}
-          {@const value = drawing.columns[column]?.[index] ?? null}
+          {const value = $derived(drawing.columns[column]?.[index] ?? null)}
           {#if value !== null}
             <i class="dot tone-{tone}" style:bottom="{(value / (drawing.ticks.at(-1) ?? 1)) * 100}%"></i>
           {/if}

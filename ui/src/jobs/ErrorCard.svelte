@@ -17,7 +17,7 @@
   const locationIn = (frame: string) => frame.search(/[/\\][^/\\]+(:\d+\)?|, line \d+[^/\\]*)$/);
 </script>
 
-<div class="card card-row" class:brief={isBrief}>
+<div class={['card card-row', { brief: isBrief }]}>
   {#if !isBrief}<div class="hstack sub">
       <span class="grow num">
         {#if error.attempt === 0}Error before the first attempt{:else}
@@ -38,8 +38,9 @@
       <pre
         class="t2"
         tabindex="0"
-        data-testid="jobs.stack">{#each visibleLines(error.stack).split('\n') as line, i (i)}{@const at =
-            locationIn(line)}{#if at > 0}<span class="frame" title={line}
+        data-testid="jobs.stack">{#each visibleLines(error.stack).split('\n') as line, i (i)}{const at = $derived(
+            locationIn(line),
+          )}{#if at > 0}<span class="frame" title={line}
               ><span class="cut">{line.slice(0, at).trimStart()}</span>{line.slice(at)}</span
             >{:else}{`${line}\n`}{/if}{/each}</pre>
     </details>

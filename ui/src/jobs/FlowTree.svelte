@@ -51,7 +51,7 @@
           More: {byState(hidden)}
         </button>
       {:else}
-        {@const name = visible([job.name, shortId(plainId(job.id))].filter(Boolean).join(' · '))}
+        {const name = $derived(visible([job.name, shortId(plainId(job.id))].filter(Boolean).join(' · ')))}
         <div class="pair" data-testid="jobs.flow.job" data-id={job.id}>
           <button
             class="link mono cut"

@@ -75,7 +75,7 @@
   <div class="vstack">
     {#if refusal}<p class="warn" data-testid="{testid}.refusal"><Sentence text={refusal} /></p>
     {:else if shown}
-      {@const { job, note } = shown}
+      {const { job, note } = $derived(shown)}
       <p><Ident text={job.name} max={40} strong /> in queue <Ident text={queueText(job.queue)} max={40} strong /></p>
       <p>{describe(job)} <CopiesNote note={change === 'fail' ? undefined : shown.copies} /></p>
       {#if change === 'remove'}

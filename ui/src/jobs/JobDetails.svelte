@@ -90,7 +90,7 @@
 </script>
 
 {#snippet large(part: JobPart, heading: string, what: string)}
-  {@const value = job?.notLoaded.find((one) => one.part === part)}
+  {const value = $derived(job?.notLoaded.find((one) => one.part === part))}
   {#if value}
     <h3>{heading}</h3>
     <Payload
@@ -109,7 +109,7 @@
       {#if name}<span class="subject cut name" title={name} data-testid="jobs.name">{name}</span>{/if}
       <span>
         {name ? 'job' : 'Job'}
-        <span class="subject" class:long={!name && shownId.length > 30} data-testid="jobs.id">
+        <span class={['subject', { long: !name && shownId.length > 30 }]} data-testid="jobs.id">
           <Ident text={shownId} max={name ? 20 : 72} strong />
         </span>
       </span>
@@ -128,11 +128,13 @@
     <p class="callout tone-danger notice" role="alert">{detail.error}</p>
   {/if}
   {#if job}
-    {@const row = job.row}
+    {const row = $derived(job.row)}
     <!-- An edit does not help a failed job that cannot be retried. -->
-    {@const rerun = row.state === 'failed' ? ['replay', 'edit'] : ['edit', 'replay']}
-    {@const error = blocker?.error ?? (row.state === 'completed' || row.state === 'active' ? undefined : job.errors[0])}
-    <div class:past={!live.connected}>
+    {const rerun = $derived(row.state === 'failed' ? ['replay', 'edit'] : ['edit', 'replay'])}
+    {const error = $derived(
+      blocker?.error ?? (row.state === 'completed' || row.state === 'active' ? undefined : job.errors[0]),
+    )}
+    <div class={{ past: !live.connected }}>
       {#if !detail.gone}
         <Outcome
           tone={blocker ? 'danger' : toneOfJob(row)}

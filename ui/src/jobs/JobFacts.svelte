@@ -16,7 +16,7 @@
 </script>
 
 {#if row.holder}
-  {@const holder = row.holder}
+  {const holder = $derived(row.holder)}
   <h3>Processing</h3>
   <dl class="facts-list" data-testid="jobs.holder">
     <dt>Worker</dt>
@@ -68,7 +68,7 @@
     <dd><code>{visible(option.value)}</code></dd>{/each}
 </dl>
 {#if row.key && !row.removed}
-  {@const key = row.key}
+  {const key = $derived(row.key)}
   <h3>Deduplication</h3>
   <dl class="facts-list" data-testid="jobs.key" data-key={key.key}>
     <dt>Key</dt>
@@ -81,7 +81,7 @@
     <dd class="line">
       {#if key.held}Yes <TimeLeft expiresAt={key.expiresAt} ttlMs={key.ttlMs} />
       {:else if key.holderId}
-        {@const holder = key.holderId}
+        {const holder = $derived(key.holderId)}
         No, held by
         <button class="link" type="button" onclick={() => go('jobs', { open: holder })}>
           <Ident text={holder} id max={20} />

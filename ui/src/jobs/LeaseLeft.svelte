@@ -15,4 +15,4 @@
   });
 </script>
 
-<span class="num" class:t3={holder.leaseEndsAt === null} class:warn={left !== null && left <= 0}>{text}</span>
+<span class={['num', { t3: holder.leaseEndsAt === null, warn: left !== null && left <= 0 }]}>{text}</span>

@@ -22,7 +22,7 @@
 </script>
 
 {#await page then { rows }}
-  {@const removal = rows[0]?.removed}
+  {const removal = $derived(rows[0]?.removed)}
   {#if removal?.copy}
     <p>
       A job with this ID was removed <Moment at={removal.at} ago />. If the ID was reused, that can be an earlier job.

@@ -72,7 +72,7 @@
   {#if seen}
     <ul data-testid="keys.bulk.groups">
       {#each seen.groups as group (group.owners)}
-        <li class="group" class:warn={group.state === 'active'} class:out={group.state === 'active' && leaveOut}>
+        <li class={['group', { warn: group.state === 'active', out: group.state === 'active' && leaveOut }]}>
           <span class="num"><WordMark word={{ ...STATES[group.state], text: group.owners }} /></span>
           <span>{group.next}</span>
           {#if group.state === 'active'}

@@ -147,7 +147,7 @@
     <p class="callout tone-danger notice" role="alert">{detail.error}</p>
   {/if}
   {#if key && !detail.gone}
-    {@const row = key.row}
+    {const row = $derived(key.row)}
     {#snippet menu()}
       <DrawerActions
         testid="keys"
@@ -162,7 +162,7 @@
         isHighlighted={isJobId || row.attention.some(({ code }) => code === 'paused')}
       />
     {/snippet}
-    <div class:past={!live.connected}>
+    <div class={{ past: !live.connected }}>
       <Outcome
         {...diagnosis ? markOf(row) : { icon: 'keys' as const, tone: 'gray' as const }}
         title={diagnosis?.title ?? headline(row)}
@@ -187,7 +187,7 @@
     {#key `${joined} ${isJobId}`}<KeyHistory query={history} />{/key}
   {/if}
   {#if key}
-    {@const row = key.row}
+    {const row = $derived(key.row)}
     {#if !detail.gone}
       {#if diagnosis}{@render warnings(key)}{/if}
       <Fold testid="keys.details" label={isJobId ? 'Job and counts' : 'Owner, TTL and counts'}>
@@ -195,7 +195,7 @@
       </Fold>
     {/if}
     {#if !isJobId}
-      {@const asked = asking.id === key.id ? asking.what : null}
+      {const asked = $derived(asking.id === key.id ? asking.what : null)}
       <ReleaseDialog
         open={asked === 'release'}
         preview={key.release}

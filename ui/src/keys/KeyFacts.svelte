@@ -75,7 +75,7 @@
     <dd>{plural(row.replaced, 'time')}</dd>
   {/if}
   {#if key.worker}
-    {@const { name, gone, leaseEndsAt } = key.worker}
+    {const { name, gone, leaseEndsAt } = $derived(key.worker)}
     <dt>Worker</dt>
     <dd>
       <code>{visible(name)}</code>

@@ -45,12 +45,10 @@
 <div data-testid="keys.fixes">
   <div class="row-buttons">
     {#each fixes as fix, at (fix.action)}
-      {@const { label, run } = actionOf(fix)}
+      {const { label, run } = $derived(actionOf(fix))}
       {#if live.canAct && !refusalOf(fix)}
         <button
-          class="btn"
-          class:primary={at === 0 && fix.safe}
-          class:danger={fix.action === 'remove' && !fix.safe}
+          class={['btn', { primary: at === 0 && fix.safe, danger: fix.action === 'remove' && !fix.safe }]}
           type="button"
           title={plainText(fix.effect)}
           data-testid="keys.{TEST_IDS[fix.action]}"
@@ -63,7 +61,7 @@
     {@render menu()}
   </div>
   {#each fixes as fix, at (fix.action)}
-    {@const refusal = refusalOf(fix)}
+    {const refusal = $derived(refusalOf(fix))}
     {#if refusal || (at === 0 && ((!fix.safe && fix.action !== 'retry-child') || !live.canAct))}
       <p class="t2">
         <b>{actionOf(fix).label.replace('…', '')}:</b>

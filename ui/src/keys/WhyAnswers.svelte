@@ -69,7 +69,7 @@
 </script>
 
 {#each rows as { diagnosis, id } (id)}
-  {@const badge = queueBadge(splitKey(id).queue)}
+  {const badge = $derived(queueBadge(splitKey(id).queue))}
   <div class="callout tone-{toneOf(diagnosis)}" data-testid="keys.why" data-blocked={diagnosis.blocked}>
     <Icon name={diagnosis.stuck ? 'warn' : diagnosis.blocked || !diagnosis.certain ? 'info' : 'check'} />
     <div class="grow">
@@ -82,7 +82,7 @@
         {diagnosis.fixes.length > 0 ? 'Show fixes' : 'Show details'}
       </button>
     {:else if question}
-      {@const text = quoted(question.key)}
+      {const text = $derived(quoted(question.key))}
       <button class="btn" type="button" onclick={() => go('adds', { q: text })}>Search adds</button>
     {/if}
   </div>

@@ -140,10 +140,10 @@
 >
   {#each drawn as handle (handle.index)}
     <div
-      class="handle {handle.level}"
-      class:work={!handle.isAdd}
-      class:upcoming={handle.index >= passed}
-      class:selected={handle.index === selected?.index}
+      class={[
+        `handle ${handle.level}`,
+        { work: !handle.isAdd, upcoming: handle.index >= passed, selected: handle.index === selected?.index },
+      ]}
       style:left="{handle.x}px"
       style:width="{handle.width}px"
       role="slider"

@@ -140,8 +140,7 @@
         </span>
         {#each MOVES as move (move.what)}
           <button
-            class="btn"
-            class:danger={move.what === 'kill'}
+            class={['btn', { danger: move.what === 'kill' }]}
             type="button"
             title={move.title}
             disabled={!can(move.what)}

@@ -10,7 +10,7 @@
     <text
       x={labelX ?? x}
       y="13"
-      class:pause={isPause}
+      class={{ pause: isPause }}
       text-anchor={labelX ? 'middle' : x < 10 ? 'start' : x > width - 14 ? 'end' : 'middle'}
     >
       {label}

@@ -68,7 +68,8 @@
   // What is still open is drawn to the end of the picture and cut off at the moment: so a tick of the clock moves a few edges,
   // however many jobs there are.
   const edge = $derived(Math.max(now, reachOf(picture)));
-  const widthOf = ({ x, w }: Stretch) => w ?? width - x;
+  /** `width` is 0 until the lane has been measured, and SVG rejects a negative width. */
+  const widthOf = ({ x, w }: Stretch) => Math.max(0, w ?? width - x);
   const things = $derived(thingsOf(lane));
   const STEPS: Record<string, number> = { ArrowLeft: -1, ArrowRight: 1, Home: -Infinity, End: Infinity };
 
@@ -137,8 +138,7 @@
     {/if}
     {#each picture.marks as mark (mark.add)}
       <line
-        class="moment"
-        class:on={is('add', mark.add) || (real && mark.level === null)}
+        class={['moment', { on: is('add', mark.add) || (real && mark.level === null) }]}
         style:color="var(--{CHIPS[mark.chip].color})"
         x1={mark.x}
         x2={mark.x}
@@ -148,7 +148,7 @@
     {/each}
     <g clip-path="url(#coming-{at})">
       {#each picture.bands.filter((band) => band.until !== null) as band (band.key)}
-        <g class:on={is('key', band.key)} data-thing="key:{band.key}">
+        <g class={{ on: is('key', band.key) }} data-thing="key:{band.key}">
           <rect
             class="tail"
             x={band.x}
@@ -162,7 +162,7 @@
     </g>
     <g clip-path="url(#past-{at})">
       {#each picture.bands as band (band.key)}
-        <g class="band" class:on={is('key', band.key)} data-thing="key:{band.key}">
+        <g class={['band', { on: is('key', band.key) }]} data-thing="key:{band.key}">
           <rect class="held" x={band.x} y={band.y} width={widthOf(band)} height={band.h} />
           {#if band.idle}
             <rect class="idle" x={band.idle.x} y={band.y} width={widthOf(band.idle)} height={band.h} />
@@ -170,10 +170,9 @@
         </g>
       {/each}
       {#each picture.bars as bar (bar.job)}
-        {@const label = labelled(bar, () => now)}
+        {const label = $derived(labelled(bar, () => now))}
         <g
-          class="job {bar.end ?? 'open'}"
-          class:on={is('job', bar.job)}
+          class={[`job ${bar.end ?? 'open'}`, { on: is('job', bar.job) }]}
           data-testid="playground.job"
           data-v={bar.v}
           data-end={bar.end}
@@ -206,7 +205,7 @@
       {/each}
     </g>
     {#each ticks.filter((tick) => tick.isPause) as { x }, i (i)}
-      {@const d = `M${x - 2} ${ADDS_PX - 3}${'l4 5l-4 5'.repeat(6)}`}
+      {const d = $derived(`M${x - 2} ${ADDS_PX - 3}${'l4 5l-4 5'.repeat(6)}`)}
       <g class="pause" data-testid="playground.pause"><path {d} /><path {d} /></g>
     {/each}
     {#each picture.resets as x (x)}
@@ -214,8 +213,7 @@
     {/each}
     {#each picture.marks as mark (mark.add)}
       <g
-        class="mark"
-        class:on={is('add', mark.add)}
+        class={['mark', { on: is('add', mark.add) }]}
         style:color="var(--{CHIPS[mark.chip].color})"
         data-testid="playground.add-mark"
         data-decision={mark.decision}

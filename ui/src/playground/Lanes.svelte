@@ -152,7 +152,7 @@
   </div>
 {/snippet}
 
-<div class:editing bind:this={root}>
+<div class={{ editing }} bind:this={root}>
   <div class="lane axis">
     <span class="tools num t2" data-testid="playground.clock" data-clock={play.clock}>
       t={seconds(Math.round(t / 100) * 100)}
@@ -180,8 +180,7 @@
   </div>
   {#each run.lanes as view, at (at)}
     <section
-      class="lane"
-      class:tabular={table}
+      class={['lane', { tabular: table }]}
       aria-label="Lane {at + 1}, {view.title}"
       data-testid="playground.lane"
       data-strategy={view.spec.strategy}
@@ -226,8 +225,7 @@
         <p class="text-lg" data-testid="playground.ran">{view.figures.ran}</p>
         <p class="sub" data-testid="playground.counts">{view.figures.counts}</p>
         <p
-          class="caption"
-          class:t3={!run.isFinished && !eventful.includes(at)}
+          class={['caption', { t3: !run.isFinished && !eventful.includes(at) }]}
           aria-live={play.isRunning || frozen ? 'off' : 'polite'}
           data-newest-last={view.isNewestLast}
           data-testid="playground.caption"

@@ -33,7 +33,7 @@
 </script>
 
 <div class="bar ruled">
-  <h1 class:sr={presentation.on}>Playground</h1>
+  <h1 class={{ sr: presentation.on }}>Playground</h1>
   <div class="scenario" data-testid="playground.title">
     <Select
       label="Scenario"
@@ -54,8 +54,7 @@
   {/if}
   {#if !presentation.on}
     <button
-      class="btn"
-      class:ghost={!editing}
+      class={['btn', { ghost: !editing }]}
       type="button"
       aria-pressed={editing}
       disabled={!play.run}

@@ -44,7 +44,7 @@
       <span>
         {#if line.chip}<WordMark word={CHIPS[line.chip]} />{/if}
       </span>
-      <span class:note={line.lane === null} class:t2={line.lane !== null && !line.chip}>
+      <span class={{ note: line.lane === null, t2: line.lane !== null && !line.chip }}>
         <Sentence text={line.text} />
       </span>
     </div>

@@ -148,8 +148,7 @@
         Copy
       </button>
       <button
-        class="btn"
-        class:primary={written === text}
+        class={['btn', { primary: written === text }]}
         type="button"
         data-testid="playground.share.save"
         onclick={save}

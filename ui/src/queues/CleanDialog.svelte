@@ -83,7 +83,7 @@
           <dt>To be deleted:</dt>
           <dd><Sentence text={preview.value.deleted} /></dd>
           {#if preview.value.jobIds.length > 0}
-            {@const others = preview.value.matching - preview.value.jobIds.length}
+            {const others = $derived(preview.value.matching - preview.value.jobIds.length)}
             <dt>Job IDs:</dt>
             <dd>
               {#each preview.value.jobIds as id, index (index)}{index > 0 ? ', ' : ''}<code>

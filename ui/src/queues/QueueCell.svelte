@@ -60,8 +60,8 @@
 {:else if isCount(column) && !isKnown(row, column)}
   <Unknown />
 {:else if isCount(column)}
-  {@const value = row[column] ?? 0}
-  <span class:t3={value === 0} class:bad={column === 'failed' && value > 0} class:medium={column === 'waiting'}>
+  {const value = $derived(row[column] ?? 0)}
+  <span class={{ t3: value === 0, bad: column === 'failed' && value > 0, medium: column === 'waiting' }}>
     {count(value)}
   </span>{#if column === 'active' && row.limits.concurrency !== null}<span class="t3" title="Concurrency limit">
       &nbsp;/&nbsp;{count(row.limits.concurrency)}

@@ -253,7 +253,7 @@
       {#if settings.times === 'relative'}<span class="time"><Moment at={row.at} ago /></span>
       {:else}<span class="time" title={momentTitle(row.at)}>{timeOf(row, minute())}</span>{/if}
     {:else if column === 'key'}
-      <div class="pair key" class:t2={isOrdinary(row)}>
+      <div class={['pair key', { t2: isOrdinary(row) }]}>
         {#if row.idKind === 'none'}<span class="t3">No key</span>
         {:else if row.idKind === 'unknown'}<span class="t3">Unknown</span>
         {:else}<Ident text={row.idText} room={width - (isGroup(row) ? COUNT_PX : 0)} strong={!isOrdinary(row)} />{/if}
@@ -268,8 +268,10 @@
       </div>
     {:else if column === 'what'}<DecisionCell {row} {width} {compact} />
     {:else if column === 'client'}<span class="t3" title={visible(row.client)}>{visible(row.client)}</span>
-    {:else if column === 'queue'}<span class:t3={isOrdinary(row)}><QueueName id={row.queue} /></span>
-    {:else if column === 'name'}<span class:t3={isOrdinary(row)} title={visible(row.name)}>{visible(row.name)}</span>
+    {:else if column === 'queue'}<span class={{ t3: isOrdinary(row) }}><QueueName id={row.queue} /></span>
+    {:else if column === 'name'}<span class={{ t3: isOrdinary(row) }} title={visible(row.name)}>
+        {visible(row.name)}
+      </span>
     {:else if column === 'decision'}<WordMark word={CHIPS[row.chip]} />
     {:else if column === 'status'}{#if row.status}<WordMark
           word={STATUSES[row.status]}
@@ -287,7 +289,7 @@
       total={page?.total ?? 0}
     />{/snippet}
   {#snippet nothing()}
-    {@const overview = live.overview}
+    {const overview = $derived(live.overview)}
     {#if !hasLog}
       <p>New adds appear here as they happen.</p>
     {:else if overview && overview.counts.adds + overview.counts.jobs + overview.counts.keys > 0}

@@ -107,7 +107,7 @@
     </Banner>
   {/if}
   {#if selected && view}
-    {@const adds = `${queue && queueTerm(queue)} ${rangeFilter('added', selected)}`.trim()}
+    {const adds = $derived(`${queue && queueTerm(queue)} ${rangeFilter('added', selected)}`.trim())}
     <div class="bar selection" role="group" aria-label="Selected range">
       <span class="t2">Selected</span>
       <b class="num grow" data-testid="history.chosen">

@@ -380,7 +380,7 @@
     {:else if column === 'when'}<span class="t3"><JobWhen {row} /></span>
     {:else if column === 'worker'}
       {#if row.holder}
-        <span class:warn={row.holder.goneSince !== null} title={visible(row.holder.client ?? 'Connection closed')}>
+        <span class={{ warn: row.holder.goneSince !== null }} title={visible(row.holder.client ?? 'Connection closed')}>
           {workerOf(row)}
         </span>
       {/if}
@@ -398,8 +398,7 @@
       {#if row.finishedAt !== null}<span class="t2"><Moment at={row.finishedAt} ago /></span>{/if}
     {:else if column === 'error' && row.error}
       <p
-        class="error {row.state === 'failed' ? 'bad' : 't2'}"
-        class:wraps={wraps(row, width)}
+        class={[`error ${row.state === 'failed' ? 'bad' : 't2'}`, { wraps: wraps(row, width) }]}
         title={visible(row.error)}
       >
         {visible(row.error)}

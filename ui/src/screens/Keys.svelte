@@ -194,8 +194,8 @@
     <WhyAnswers bind:this={answers} filter={params.q ?? ''} firstRows={pager.rows.slice(0, ROWS_IN_SIGHT).map(idOf)} />
   {/snippet}
   {#snippet mark(row)}
-    {@const { icon, tone } = markOf(row)}
-    {@const title = plainText(row.attention[0]?.title ?? '')}
+    {const { icon, tone } = $derived(markOf(row))}
+    {const title = $derived(plainText(row.attention[0]?.title ?? ''))}
     <span class="pair {tone === 'gray' ? 't3' : `toned tone-${tone}`}">
       <Icon name={icon} size={16} />{#if title}<span class="sr">{title}</span>{/if}
     </span>
@@ -213,7 +213,7 @@
       {:else}<TimeLeft expiresAt={row.expiresAt} ttlMs={row.ttlMs} held={row.ownerId !== ''} stuck={row.stuck} />{/if}
     {:else if column === 'owner' && ended}<span class="t2" data-testid="keys.ended">{ended}</span>
     {:else if column === 'owner'}
-      {@const warning = warningOf(row)}
+      {const warning = $derived(warningOf(row))}
       <p class="t2 owner" title={plainText(row.holder ?? row.attention[0]?.title ?? '') || undefined}>
         {plainText(ownerText(row))}
       </p>
@@ -222,7 +222,7 @@
       <span class="t3" title="The server does not count duplicates, and Onceover has not seen any">None seen</span>
     {:else if column === 'collapsed'}
       <span
-        class:t3={row.collapsed === 0}
+        class={{ t3: row.collapsed === 0 }}
         title={row.dataDiffers > 0 ? `${count(row.dataDiffers)} with a different payload` : undefined}
       >
         {count(row.collapsed)}

@@ -206,10 +206,9 @@
 <!-- svelte-ignore a11y_no_static_element_interactions, a11y_click_events_have_key_events (what it listens to comes from the
   controls inside; dropping a file is also a button in Share) -->
 <div
-  class="playground"
+  class={['playground', { dropping }]}
   bind:offsetWidth={width}
   bind:offsetHeight={height}
-  class:dropping
   data-testid="playground"
   onclick={clicked}
   ondragover={(event) => {
@@ -234,7 +233,7 @@
     </p>
   {/if}
   {#if run && scenario}
-    {@const { id, text, title } = run.scenario}
+    {const { id, text, title } = $derived(run.scenario)}
     <div class="lesson" style:zoom data-zoomed>
       <div class="hstack question">
         <div class="grow">

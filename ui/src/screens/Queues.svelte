@@ -134,12 +134,12 @@
       {#snippet footer(column)}
         {#if column === 'name'}Total
         {:else if isCount(column) && column !== 'workers'}
-          {@const total = totalOf(rows, column)}
+          {const total = $derived(totalOf(rows, column))}
           {#if total === null}<Unknown />{:else}{total}{/if}
         {/if}
       {/snippet}
       {#snippet empty()}
-        {@const isSearching = live.overview?.place?.pass.done === false}
+        {const isSearching = $derived(live.overview?.place?.pass.done === false)}
         <Empty
           what="queues"
           icon="queues"

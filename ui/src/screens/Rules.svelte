@@ -141,7 +141,7 @@
     </Banner>
   {/if}
   {#if view?.queue}
-    <div class="columns" class:dimmed={!live.connected}>
+    <div class={['columns', { dimmed: !live.connected }]}>
       {#key view.queue}<RuleForm
           rule={pendingRule ?? view.rule}
           parts={view.parts}

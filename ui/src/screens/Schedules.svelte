@@ -238,9 +238,7 @@
             </div>
           {/if}
         {:else if column === 'next'}<span
-            class="num"
-            class:t3={row.finished}
-            class:warn={row.last === 'stopped'}
+            class={['num', { t3: row.finished, warn: row.last === 'stopped' }]}
             title={row.note ??
               (row.finished
                 ? `Run limit reached. The schedule will be deleted: ${momentTitle(row.nextRun)}`
@@ -249,7 +247,7 @@
             {nextRun(row)}
           </span>
         {:else if column === 'executions' && row.executionsUnknown}<Unknown />
-        {:else if column === 'executions'}<span class="num" class:t3={row.executions === 0}>
+        {:else if column === 'executions'}<span class={['num', { t3: row.executions === 0 }]}>
             {count(row.executions)}{row.limit === null ? '' : ` of ${count(row.limit)}`}
           </span>
         {:else if column === 'last'}

@@ -13,7 +13,7 @@
     <h1>Onceover is a job queue that shows why a job was deduplicated.</h1>
     {#if live.overview?.demo}<DemoTour demo={live.overview.demo} />{:else}<DemoCard />{/if}
     {#if live.overview}
-      <div class="ways" class:both={places.allowed}>
+      <div class={['ways', { both: places.allowed }]}>
         <SnippetCard overview={live.overview} />
         {#if places.allowed}<ConnectCard />{/if}
       </div>

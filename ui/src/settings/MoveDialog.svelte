@@ -65,7 +65,7 @@
     <button class="btn" data-testid="settings.move.look">Preview</button>
   </form>
   {#if preview}
-    <div class:bad={!preview.ok} role="status" data-testid="settings.move.preview">
+    <div class={{ bad: !preview.ok }} role="status" data-testid="settings.move.preview">
       <MoveReport text={preview.message} />
     </div>
   {/if}

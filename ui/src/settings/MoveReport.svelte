@@ -11,8 +11,8 @@
 {#if notes.length > 0}
   <ul>
     {#each notes as note, index (index)}
-      {@const [heading, ...items] = note.split(/\n +/)}
-      <li class:warning={index === notes.length - 1}>
+      {const [heading, ...items] = $derived(note.split(/\n +/))}
+      <li class={{ warning: index === notes.length - 1 }}>
         {heading}
         {#if items.length > 0}
           <ul class="items">

@@ -99,7 +99,7 @@
     {/snippet}
     {#if view.httpUrl !== null}<CopyButton text={view.httpUrl} what="the HTTP API address" />{/if}
     {#if view.pageLink !== null}
-      {@const link = view.pageLink}
+      {const link = $derived(view.pageLink)}
       <button class="btn" type="button" onclick={() => copyText(link, 'the link, which contains a secret token')}>
         Copy web UI link
       </button>

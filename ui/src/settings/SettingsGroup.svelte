@@ -5,8 +5,8 @@
   let { title, danger = false, children }: { title: string; danger?: boolean; children: Snippet } = $props();
 </script>
 
-<h3 class:bad={danger}>{title}</h3>
-<div class="card" class:tone-danger={danger}>{@render children()}</div>
+<h3 class={{ bad: danger }}>{title}</h3>
+<div class={['card', { 'tone-danger': danger }]}>{@render children()}</div>
 
 <style>
   h3 {

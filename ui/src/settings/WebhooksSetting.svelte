@@ -32,7 +32,7 @@
   let url = $state('');
   let queue = $state('');
   let secret = $state('');
-  let events = $state(['completed', 'failed']);
+  let events = $state<Record<string, boolean>>({ completed: true, failed: true });
   let problem = $state<string | null>(null);
 
   void hooks.load(fetchHooks, true);
@@ -42,7 +42,7 @@
 
   async function add() {
     problem = null;
-    const names = EVENTS.filter((name) => events.includes(name)).map(eventName);
+    const names = EVENTS.filter((name) => events[name]).map(eventName);
     try {
       const result = await act({
         type: 'addWebhook',
@@ -89,7 +89,7 @@
               onchange={() => void change(row, row.enabled ? 'disable' : 'enable')}
             />
           </label>
-          <code class="url" class:off={!row.enabled} title={visible(row.url)}>{visible(row.url)}</code>
+          <code class={['url', { off: !row.enabled }]} title={visible(row.url)}>{visible(row.url)}</code>
           <CopyButton text={row.url} what="the URL" />
           {#if !live.readOnly}
             <button
@@ -106,11 +106,11 @@
         </div>
         <div class="sub below">
           {summary(row)} ·
-          <span class="num" class:t3={row.successes === 0} data-testid="webhooks.taken">
+          <span class={['num', { t3: row.successes === 0 }]} data-testid="webhooks.taken">
             {count(row.successes)} delivered
           </span>
           ·
-          <span class="num" class:t3={row.failures === 0} class:bad={row.failures > 0} data-testid="webhooks.failed">
+          <span class={['num', { t3: row.failures === 0, bad: row.failures > 0 }]} data-testid="webhooks.failed">
             {count(row.failures)} failed
           </span>
           {#if row.lastTriggered !== null}<span class="t3">· Last sent <Moment at={row.lastTriggered} ago /></span>{/if}
@@ -163,7 +163,7 @@
       </div>
       <div class="line">
         {#each EVENTS as name (name)}
-          <label><input type="checkbox" value={name} bind:group={events} /> {eventLabel(name)}</label>
+          <label><input type="checkbox" value={name} bind:checked={events[name]} /> {eventLabel(name)}</label>
         {/each}
       </div>
       {#if problem}<p class="bad" role="alert" data-testid="webhooks.problem">{problem}</p>{/if}

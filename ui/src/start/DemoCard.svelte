@@ -49,10 +49,10 @@
   {/if}
   <div class="demo" aria-live="polite" data-testid="start.demo">
     {#if result}
-      {@const firstAt = result.adds[0]?.t ?? 0}
+      {const firstAt = $derived(result.adds[0]?.t ?? 0)}
       <ol class="vstack">
         {#each result.adds as add, index (index)}
-          {@const word = CHIPS[add.chip]}
+          {const word = $derived(CHIPS[add.chip])}
           <li class="card hstack add tone-{word.color}" data-testid="start.add" data-chip={add.chip}>
             <span class="tile"><Icon name={word.icon} size={16} /></span>
             <div class="grow">

@@ -54,7 +54,7 @@
   <ol>
     {#each STOPS as stop (stop.queue)}
       <!-- A name gets a number if the user already has a queue with it. -->
-      {@const queue = demo.queues.find((name) => name.startsWith(stop.queue))}
+      {const queue = $derived(demo.queues.find((name) => name.startsWith(stop.queue)))}
       <li class="hstack">
         <span class="tile tone-{stop.tone}"><Icon name={stop.icon} size={16} /></span>
         <b>{stop.title}</b>

@@ -98,7 +98,7 @@
         Explain the duplicate
       </button>
     {:else if hasClient && overview.firstAddSeq !== null}
-      {@const open = String(overview.firstAddSeq)}
+      {const open = $derived(String(overview.firstAddSeq))}
       <button class="link push" type="button" data-testid="start.firstAdd" onclick={() => go('adds', { open })}>
         Show the first add
       </button>

@@ -59,12 +59,12 @@
 {/if}
 <ol>
   {#each shown as row, index (index)}
-    {@const isOpen = row.events !== undefined && expanded.has(nameOf(row))}
-    {@const isSelected = selected !== null && row.seq === selected}
+    {const isOpen = $derived(row.events !== undefined && expanded.has(nameOf(row)))}
+    {const isSelected = $derived(selected !== null && row.seq === selected)}
     <li data-testid="timeline.event" data-kind={row.kind}>
       <div class="event tone-{TONES[row.kind]}" aria-current={isSelected || undefined}>
         <span class="t2 num time" title={row.at === undefined ? undefined : momentTitle(row.at)}>{times[index]}</span>
-        <i class:hollow={row.kind === 'unknown'}></i>
+        <i class={{ hollow: row.kind === 'unknown' }}></i>
         <div>
           {#if row.events}
             <button class="link" type="button" aria-expanded={isOpen} onclick={() => toggle(nameOf(row))}>

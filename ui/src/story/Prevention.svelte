@@ -59,7 +59,7 @@
       {:else if !changes[0].code}{@render tryIt(changes[0].trial)}{/if}
     </div>
     {#each changes as change, at (change.code)}
-      <div class="t2" class:gap={at > 0} hidden={at > 0 && !isOpen} data-testid="{screen}.prevention">
+      <div class={['t2', { gap: at > 0 }]} hidden={at > 0 && !isOpen} data-testid="{screen}.prevention">
         {#if change.code}
           <div class="card hstack change">
             <span class="mono grow"><Highlighted text={change.code} language="typescript" /></span>

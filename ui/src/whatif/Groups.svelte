@@ -36,7 +36,7 @@
     </span>
   </div>
   {#each view.groups as group (seqOf(group))}
-    {@const isOpen = open === seqOf(group)}
+    {const isOpen = $derived(open === seqOf(group))}
     <button
       class="group"
       type="button"
@@ -47,8 +47,8 @@
     >
       <span class="t3"><Icon name={isOpen ? 'down' : 'right'} size={13} /></span>
       <span class="cut mono medium" title={visible(group.title)}>{visible(group.title)}</span>
-      <span class="num" class:t3={group.adds === 1}>{plural(group.adds, 'add')}, 1 job</span>
-      <span class="differences" class:t3={!group.loses}><Sentence text={group.data} /></span>
+      <span class={['num', { t3: group.adds === 1 }]}>{plural(group.adds, 'add')}, 1 job</span>
+      <span class={['differences', { t3: !group.loses }]}><Sentence text={group.data} /></span>
     </button>
     {#if isOpen}
       {#each group.first as add (add.seq)}
@@ -63,7 +63,7 @@
           <WordMark word={CHIPS[add.chip]} />
           <span class="cut" title={add.values.map(({ part, text }) => `${part} ${text}`).join('\n')}>
             {#each add.values as { part, text, differs } (part)}<span class="value">
-                <span class="t3">{part}</span> <span class:differs>{text}</span>
+                <span class="t3">{part}</span> <span class={{ differs }}>{text}</span>
               </span>{/each}
           </span>
         </button>

@@ -42,7 +42,7 @@
   run={apply}
 >
   {@render children()}
-  <p class="gap" class:warn={preview.error ?? preview.value?.keys} role="status" data-testid="whatif.use.keys">
+  <p class={['gap', { warn: preview.error ?? preview.value?.keys }]} role="status" data-testid="whatif.use.keys">
     <Sentence
       text={preview.value ? (preview.value.note ?? 'No keys are released.') : (preview.error ?? 'Counting keys…')}
     />

@@ -47,7 +47,7 @@
         />
         Job name and selected fields
       </label>
-      <ul class:off={rule.same === null}>
+      <ul class={{ off: rule.same === null }}>
         {#each parts as part (part.name)}
           <li>
             <label title={visible(part.name)}>
@@ -78,8 +78,8 @@
   <fieldset>
     <legend>When a duplicate arrives</legend>
     {#each REPEATS as { id, label, data } (id)}
-      {@const off = id === 'extend' && rule.ttlMs === null}
-      <label class="option" class:off title={off ? 'Choose a TTL first.' : undefined}>
+      {const off = $derived(id === 'extend' && rule.ttlMs === null)}
+      <label class={['option', { off }]} title={off ? 'Choose a TTL first.' : undefined}>
         <input
           type="radio"
           name="repeat"

@@ -68,7 +68,7 @@
     testid="whatif.ttl.preset"
   />
 </div>
-<p {id} class="sub" class:bad={ttl === undefined} data-testid="whatif.ttl.hint">{hint}</p>
+<p {id} class={['sub', { bad: ttl === undefined }]} data-testid="whatif.ttl.hint">{hint}</p>
 
 <style>
   input {
