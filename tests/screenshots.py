@@ -16,6 +16,7 @@ from attach.servers import Program, Redis
 from kit import night, showcase
 from kit.broker import ROOT, TARGET, Broker
 from kit.clock import Clock
+from kit.page import KEEP_ALERTS_CLOSED
 from kit.scenes import CHROMIUM, EMPTY, FLAGS, SCENES, SIZES, THEMES, Stage
 from kit.traffic import traffic
 
@@ -70,6 +71,9 @@ def main():
                     if not names:
                         continue
                     stage = Stage(browser, broker, size, theme)
+                    # On a connection, the alerts panel would open and cover the scene.
+                    stage.context.add_init_script(KEEP_ALERTS_CLOSED)
+                    stage.page.reload()
                     missing += sum(not shoot(stage, name, scenes[name]) for name in names)
                     stage.close()
         if wanted in ("", "docs", "lesson"):
