@@ -107,6 +107,13 @@ def test_odd_job_ids(shared, library):
         shared.redis.restore("bull:", saved)
 
 
+@pytest.mark.parametrize("job_id", ["completed", "de:a:b", "repeat:a:b", "repeat:a:42", "repeat:a:1800000000000", "repeated:a:b"])
+def test_warns_about_the_job_ids_that_bullmq_rejects(shared, job_id):
+    assert shared.add("bullmq6", "reserved")
+    [why] = rows("why", shared.redis.url, "--queue", "reserved", job_id)
+    same("Do not use it as `jobId`" in why["explanation"], not shared.add("bullmq6", "reserved", jobId=job_id))
+
+
 def test_key_that_collides_with_a_job(shared):
     assert not shared.add("bullmq6", "pages", jobId="de:page:42")
     assert shared.add("bullmq5", "pages", jobId="de:page:42")

@@ -60,6 +60,16 @@ impl System {
             || starts.split(' ').any(|start| id.starts_with(start))
             || ends.split(' ').any(|end| id.ends_with(end))
     }
+
+    /// Returns whether a job with this ID would be stored under the name of a schedule. BullMQ 6.9 rejects such an ID. Older versions
+    /// accept it, so Onceover does too, to bring their jobs back.
+    pub fn is_reserved_for_schedules(self, id: &str) -> bool {
+        let Some(rest) = id.strip_prefix("repeat:") else { return false };
+        // The ID of a schedule's job ends with its due time in milliseconds.
+        let time = rest.rsplit_once(':').map_or("", |(_, time)| time);
+        let is_scheduled_job = time.len() == 13 && time.bytes().all(|byte| byte.is_ascii_digit());
+        self == System::BullMq && !is_scheduled_job
+    }
 }
 
 /// How a queue deduplicates adds.

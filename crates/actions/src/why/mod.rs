@@ -219,7 +219,9 @@ impl Facts {
             }
             return Some(text);
         }
-        (self.system.is_reserved_job_id(&self.text) && self.job_id.is_none()).then(|| {
+        let is_reserved =
+            self.system.is_reserved_job_id(&self.text) || self.system.is_reserved_for_schedules(&self.text);
+        (is_reserved && self.job_id.is_none()).then(|| {
             format!("Do not use it as `jobId`: {system} can store the queue's own data under that name, and then ignores or rejects the add.")
         })
     }
