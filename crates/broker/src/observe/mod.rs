@@ -8,6 +8,7 @@ pub mod event_feed;
 pub mod event_json;
 pub mod health;
 pub(crate) mod history;
+mod identity;
 pub mod last_minute;
 pub(crate) mod metrics;
 pub mod monitor;

@@ -18,9 +18,7 @@ use onceover_engine::model::schedule::{Schedule, Timing};
 use onceover_wire::encode::BUNQUEUE_VERSION;
 use onceover_wire::request::Monitor;
 use serde_json::{Map, Value, json};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, RandomState};
 use std::sync::Arc;
-use std::sync::LazyLock;
 
 /// The maximum number of workers or schedules in an overview.
 const LISTED_MAX: usize = 100;
@@ -66,36 +64,9 @@ fn short_stats(core: &CoreView<'_>) -> Value {
         "uptime": metrics.uptime().0,
         "pushPerSec": metrics.pushed.per_second(core.now),
         "pullPerSec": metrics.pulled.per_second(core.now),
-        "serverId": server_id(core),
+        "serverId": core.server_id(),
         "locationId": core.location_id(),
     })
-}
-
-impl CoreView<'_> {
-    /// Returns the `serverId` that `Stats` reports.
-    #[must_use]
-    pub fn server_id(&self) -> String {
-        server_id(self)
-    }
-
-    /// Identifies the database's path by its folder's creation time, so that the ID survives a restore or a reset.
-    #[must_use]
-    pub fn location_id(&self) -> Option<String> {
-        let file = self.storage.file()?.canonicalize().ok()?;
-        let created = file.parent()?.metadata().ok()?.created().ok()?;
-        Some(format!("{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one((file, created))))
-    }
-}
-
-/// Identifies the database file by its creation time, so that the ID survives a restart. Without one, identifies the process.
-fn server_id(core: &CoreView<'_>) -> String {
-    static PROCESS: LazyLock<u64> = LazyLock::new(|| RandomState::new().hash_one(std::process::id()));
-    let created =
-        core.storage.file().and_then(|file| Some((file.canonicalize().ok()?, file.metadata().ok()?.created().ok()?)));
-    created.map_or_else(
-        || format!("{:016x}", *PROCESS),
-        |file| format!("{:016x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(file)),
-    )
 }
 
 fn metrics(core: &CoreView<'_>) -> Value {
