@@ -1,6 +1,7 @@
 //! Values that can be too large to read with their row: payloads, results, errors and log lines.
 
 use crate::exact_json::parse_unrounded;
+use data_encoding::HEXLOWER;
 use sha1::{Digest, Sha1};
 use std::borrow::Cow;
 
@@ -20,8 +21,7 @@ pub enum Content {
 
 /// Returns the SHA-1 of a text in hexadecimal, which a Redis script can compute too.
 pub fn digest(text: &str) -> String {
-    let nibbles = Sha1::digest(text.as_bytes()).into_iter().flat_map(|byte| [byte >> 4, byte & 0x0f]);
-    nibbles.map(|nibble| char::from(b"0123456789abcdef"[usize::from(nibble)])).collect()
+    HEXLOWER.encode(&Sha1::digest(text.as_bytes()))
 }
 
 impl Content {

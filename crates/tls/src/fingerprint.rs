@@ -1,5 +1,6 @@
 //! Identifies the certificate that a link pins.
 
+use data_encoding::{HEXLOWER, HEXLOWER_PERMISSIVE};
 use std::fmt;
 
 /// The SHA-256 hash of a certificate.
@@ -9,12 +10,8 @@ pub struct Fingerprint([u8; 32]);
 impl Fingerprint {
     /// Parses 64 hexadecimal digits.
     pub fn parse(text: &str) -> Option<Fingerprint> {
-        let mut bytes = [0; 32];
-        let is_valid = text.len() == 64 && text.is_ascii();
-        for (index, byte) in bytes.iter_mut().enumerate().filter(|_| is_valid) {
-            *byte = u8::from_str_radix(&text[2 * index..2 * index + 2], 16).ok()?;
-        }
-        is_valid.then_some(Fingerprint(bytes))
+        let bytes = HEXLOWER_PERMISSIVE.decode(text.as_bytes()).ok()?;
+        Some(Fingerprint(bytes.try_into().ok()?))
     }
 
     pub(crate) fn of(cert: &[u8]) -> Fingerprint {
@@ -26,6 +23,6 @@ impl Fingerprint {
 
 impl fmt::Debug for Fingerprint {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.iter().try_for_each(|byte| write!(out, "{byte:02x}"))
+        HEXLOWER.encode_write(&self.0, out)
     }
 }

@@ -3,6 +3,7 @@
 use super::database::Fallible;
 use super::unconfirmed::{self, STATUS};
 use super::{Archive, ServerKey};
+use data_encoding::HEXLOWER;
 use onceover_backend::budget::{CALL_TIMEOUT, ROUND_TRIP_BYTES};
 use onceover_backend::saved::{CopyFacts, CopyMatch, JobCopy, deferred_id};
 use onceover_backend::{Content, Job, JobState, QueueName, hash_of};
@@ -96,8 +97,7 @@ impl Selection {
         let mut terms = vec![format!("queue IN ({})", self.queue_numbers())];
         for (column, text) in [("change", &self.change), ("id", &self.id)] {
             if let Some(text) = text {
-                let digits: Vec<String> = text.bytes().map(|byte| format!("{byte:02x}")).collect();
-                terms.push(format!("{column} = CAST(x'{}' AS TEXT)", digits.concat()));
+                terms.push(format!("{column} = CAST(x'{}' AS TEXT)", HEXLOWER.encode(text.as_bytes())));
             }
         }
         terms.extend(self.number.map(|number| format!("number = {number}")));

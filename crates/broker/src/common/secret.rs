@@ -1,10 +1,12 @@
 //! Generates secrets, and compares them in constant time.
 
+use data_encoding::HEXLOWER;
+
 /// Returns `N` random bytes from the operating system as `2 * N` hexadecimal digits.
 pub fn random_hex<const N: usize>() -> std::io::Result<String> {
     let mut bytes = [0; N];
     getrandom::fill(&mut bytes)?;
-    Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
+    Ok(HEXLOWER.encode(&bytes))
 }
 
 /// Compares `guess` with `secret`, in a time that depends only on their lengths.

@@ -5,6 +5,7 @@
 
 use crate::common::config::{NamedFile, TlsFiles};
 use crate::common::error::TlsError;
+use data_encoding::HEXLOWER;
 use std::borrow::Cow;
 use std::fmt::Display;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -65,7 +66,7 @@ impl PemFiles {
         let hosts = own.subject_alternative_name().ok().flatten();
         let host = hosts.and_then(|hosts| hosts.value.general_names.iter().find_map(host));
         let digest = ring::digest::digest(&ring::digest::SHA256, &cert);
-        Some(Certificate { host, sha256: digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect() })
+        Some(Certificate { host, sha256: HEXLOWER.encode(digest.as_ref()) })
     }
 
     /// # Errors

@@ -1,5 +1,6 @@
 //! Builds the JSON body and the signature of a webhook call.
 
+use data_encoding::HEXLOWER;
 use onceover_engine::api::event::{Event, EventKind};
 use onceover_engine::model::job::Blob;
 use onceover_engine::model::webhook::{Secret, WebhookEvent};
@@ -67,17 +68,13 @@ impl SignedRequest {
     fn of(kind: WebhookEvent, at: Timestamp, body: bytes::Bytes, secret: Option<&Secret>) -> SignedRequest {
         let signature = secret.map(|secret| {
             let key = hmac::Key::new(hmac::HMAC_SHA256, secret.0.as_bytes());
-            hex(hmac::sign(&key, &body).as_ref())
+            HEXLOWER.encode(hmac::sign(&key, &body).as_ref())
         });
         // An empty ID is harmless: a system without random bytes cannot make the call either.
         let id = rand::generate::<[u8; 16]>(&rand::SystemRandom::new())
-            .map_or_else(|_| String::new(), |id| hex(&id.expose()));
+            .map_or_else(|_| String::new(), |id| HEXLOWER.encode(&id.expose()));
         SignedRequest { id, event: kind.as_str(), timestamp: at.0, body, signature }
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Serializes an event. As in bunqueue, `data` is the result of a completed job or the payload of a failed one.
