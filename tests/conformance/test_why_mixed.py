@@ -114,6 +114,16 @@ def test_warns_about_the_job_ids_that_bullmq_rejects(shared, job_id):
     same("Do not use it as `jobId`" in why["explanation"], not shared.add("bullmq6", "reserved", jobId=job_id))
 
 
+@pytest.mark.parametrize("library", ["bullmq6", "bull4"])
+@pytest.mark.parametrize("job_id", ["repeat:a:b", "repeat:a:1800000000000", "repeated:a:b"])
+def test_an_add_warns_about_a_job_id_that_the_library_rejects(shared, library, job_id):
+    for queue in ("ours", "theirs"):
+        assert shared.add(library, queue)
+    code, _, warnings = onceoverd("add", shared.redis.url, "--queue", "ours", "--job-id", job_id, "--data", "{}", "--yes")
+    same(code, 0)
+    same("Use another ID" in warnings, not shared.add(library, "theirs", jobId=job_id))
+
+
 def test_key_that_collides_with_a_job(shared):
     assert not shared.add("bullmq6", "pages", jobId="de:page:42")
     assert shared.add("bullmq5", "pages", jobId="de:page:42")

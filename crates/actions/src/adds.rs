@@ -168,6 +168,9 @@ impl Warnings {
         if decision.outcome() == Outcome::Created && backend.keeps_numeric_id(&plan.request).await? {
             losses.push(NUMERIC_ID.to_owned());
         }
+        if !is_replay && takes_name_of_schedule(backend, plan).await {
+            losses.push(SCHEDULE_ID.to_owned());
+        }
         if plan.prediction.has_unchecked_dependents {
             losses.push(Consequence::UncheckedDependents.to_string());
         }
@@ -259,6 +262,19 @@ async fn owner_with_same_work(backend: &Guarded, plan: &AddJob) -> Option<String
 
 pub(crate) const NUMERIC_ID: &str = "The job's ID is a number. A bunqueue 2.9.5 `Worker` cannot complete such a job, so it can run \
     several times. To avoid that, add its payload with another ID.";
+
+const SCHEDULE_ID: &str = "BullMQ stores schedules under job IDs that start with `repeat:`, so a schedule can overwrite this job's \
+    payload. BullMQ 6.9 rejects such IDs. Use another ID.";
+
+async fn takes_name_of_schedule(backend: &Guarded, plan: &AddJob) -> bool {
+    let Some(id) = &plan.request.job.id else { return false };
+    if !backend.system().is_reserved_for_schedules(id) || !plan.prediction.decision.creates_work() {
+        return false;
+    }
+    // A queue that does not exist yet has no policy, and becomes a BullMQ queue.
+    let policy = backend.policy(&plan.request.queue.to_string()).await;
+    policy.ok().is_none_or(|policy| policy.system.is_reserved_for_schedules(id))
+}
 
 const EXPIRES_AT_ONCE: &str = "The job's `ttl` counts from its `timestamp` and has expired, so the server will delete the job instead of \
     running it. Add a job without `timestamp` instead.";
