@@ -16,6 +16,8 @@ pytestmark = pytest.mark.usefixtures("own_activity_log")
 FORMAT_0 = Path(__file__).with_name("saved-jobs-format-0.sqlite")
 # Such a job was removed, and brought back as job 2.
 FORMAT_1 = Path(__file__).with_name("saved-jobs-format-1.sqlite")
+# The same, with the creation time of job 2.
+FORMAT_2 = Path(__file__).with_name("saved-jobs-format-2.sqlite")
 
 
 @on("bullmq", "bull")
@@ -54,3 +56,12 @@ def test_format_1_finds_a_job_that_came_back_without_its_creation_time(t):
     run(*again, code=3)
     t.server.redis("DEL", "bull:q:2")
     run(*again)
+
+
+@on("bullmq")
+def test_format_2_has_no_count_of_unsaved_jobs(t):
+    install(t, FORMAT_2)
+    [copy] = copies(t.address)
+    assert (copy["data"], copy["saved"]["broughtBackAs"]) == ({"to": "ada"}, "2")
+    output = run(*in_queue(t, "replay", "--change", copy["saved"]["change"], "--again", "--same-server", "--yes")).stderr
+    assert "Brought back 1 job" in output and "without a copy" not in output

@@ -274,6 +274,7 @@ impl<'a> SavedSource<'a> {
         }
         let queues = plan.queues.clone();
         let target = plan.sample.first().filter(|_| copies.selection.number.is_some()).map(|job| job.id.clone());
+        let unsaved = plan.unsaved.clone();
         let progress = plan.apply(&copies, &|_, _| {}).await;
         if let Some(connection) = self.connection {
             for queue in &queues {
@@ -299,8 +300,9 @@ impl<'a> SavedSource<'a> {
         if let Some(detail) = detail {
             ending = Ending { is_detail_safe: true, ..ending.because(detail) };
         }
-        let is_warning = (result.ok && !progress.is_complete()).then_some(true);
-        Ok(ActionResult { ending: Some(ending), is_warning, ..result })
+        let is_warning = (result.ok && (!progress.is_complete() || unsaved.is_some())).then_some(true);
+        let detail = joined(result.detail.clone().into_iter().chain(unsaved));
+        Ok(ActionResult { ending: Some(ending), is_warning, detail, ..result })
     }
 
     async fn preview_local(self, id: &str) -> Result<ChangePreview, ApiError> {

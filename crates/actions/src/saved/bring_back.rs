@@ -58,6 +58,8 @@ pub struct BringBack {
     pub doubt: Option<&'static str>,
     /// The skipped jobs that are known to have come back.
     pub already_back: u64,
+    /// A warning if the removal deleted other jobs without a copy.
+    pub unsaved: Option<String>,
     repeats: bool,
     /// Whether the user has selected one job, and not a whole change.
     is_single: bool,
@@ -129,6 +131,9 @@ impl BringBack {
             let missing = explain_missing(&copies.archive, &copies.selection)?;
             let older_copies = text::older_copies(&copies.archive, &copies.selection)?;
             let mut plan = BringBack { missing, older_copies, superseded, repeats, is_single, ..BringBack::default() };
+            if !is_single && let Some(change) = &copies.selection.change {
+                plan.unsaved = text::unsaved_note(&copies.archive, change)?;
+            }
             let mut queues: HashMap<QueueName, QueueFacts> = HashMap::new();
             for numbers in copies.archive.replay_order(&copies.selection).map_err(storage)?.chunks(BATCH_SIZE) {
                 in_batch(plan.plan_batch(copies, numbers, &mut queues)).await?;
@@ -371,8 +376,11 @@ impl BringBack {
     }
 
     pub fn warnings(&self) -> Vec<String> {
-        [self.skipped.sentences("Skipped "), self.warnings.sentences(""), Vec::from_iter(self.older_copies.clone())]
-            .concat()
+        let mut warnings = Vec::from_iter(self.unsaved.clone());
+        warnings.extend(self.skipped.sentences("Skipped "));
+        warnings.extend(self.warnings.sentences(""));
+        warnings.extend(self.older_copies.clone());
+        warnings
     }
 
     /// Identifies the adds and what they delete.

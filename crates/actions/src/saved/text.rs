@@ -123,6 +123,13 @@ pub fn older_copies(archive: &Archive, selection: &Selection) -> Result<Option<S
     Ok(reused.map(|text| text + " The newest copy is selected. To select another, also pass its change."))
 }
 
+/// Says that the undo of a whole change lacks the jobs that have no copy.
+pub(super) fn unsaved_note(archive: &Archive, change: &str) -> Result<Option<String>> {
+    let jobs = archive.count_unsaved(change).map_err(storage)?;
+    let note = format!("The removal also deleted {} without a copy, so this undo is incomplete.", plural(jobs, "job"));
+    Ok((jobs > 0).then_some(note))
+}
+
 /// Leaves out the error.
 pub fn erased(erased: &Erased) -> String {
     let end = if erased.error.is_some() { ", and then stopped." } else { "." };

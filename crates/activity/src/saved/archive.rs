@@ -45,7 +45,7 @@ pub struct Archive {
     pub(super) has_ties: AtomicBool,
     receipt: Mutex<Receipt>,
     /// After an error, the change goes on without waiting for the file in each batch.
-    error: OnceLock<String>,
+    pub(super) error: OnceLock<String>,
 }
 
 /// What a change has deleted so far.
@@ -357,6 +357,7 @@ impl CopyStore for Archive {
             // After an error, the copies stay unsettled, and the next reader checks them on the server.
             let _ = self.store.write(|connection| record_fates(connection, &removed, &kept));
         }
+        self.record_unsaved();
     }
 
     fn record_progress(&self, removed: u64) {

@@ -24,7 +24,7 @@ const ERASE_STEP_BYTES: u64 = 4 * MEBIBYTE;
 const ROW_BYTES: &str =
     "200 + octet_length(data) + octet_length(options) + coalesce(octet_length(error), 0) + coalesce(length(packed), 0)";
 const RETENTION_MS: i64 = 7 * 24 * 3_600_000;
-const LOCK_WAIT: Duration = Duration::from_secs(10);
+pub(super) const LOCK_WAIT: Duration = Duration::from_secs(10);
 /// Identifies the file and its format.
 const APPLICATION_ID: i64 = 0x4f53_4a31;
 
@@ -47,9 +47,10 @@ CREATE TABLE IF NOT EXISTS unconfirmed (low INTEGER PRIMARY KEY, high INTEGER NO
 ";
 
 /// Each entry upgrades the format with its index to the next one.
-const MIGRATIONS: [&str; 2] = [
+const MIGRATIONS: [&str; 3] = [
     "ALTER TABLE jobs ADD is_bullmq INTEGER NOT NULL DEFAULT 0; PRAGMA user_version = 1",
     "ALTER TABLE jobs ADD replay_added_at INTEGER; PRAGMA user_version = 2",
+    "CREATE TABLE unsaved (change TEXT PRIMARY KEY, jobs INTEGER NOT NULL) WITHOUT ROWID; PRAGMA user_version = 3",
 ];
 
 pub(super) type Fallible<T> = Result<T, Box<dyn std::error::Error>>;
@@ -337,6 +338,7 @@ pub(super) fn delete(connection: &Connection, condition: &str, erased: &mut u64)
         "DELETE FROM unconfirmed WHERE NOT EXISTS (SELECT 1 FROM jobs WHERE number BETWEEN low AND high)",
         [],
     )?;
+    connection.execute("DELETE FROM unsaved WHERE change NOT IN (SELECT change FROM jobs)", [])?;
     Ok(())
 }
 

@@ -6,6 +6,7 @@ mod erase;
 mod rows;
 mod server;
 mod unconfirmed;
+mod unsaved;
 
 pub use archive::{Archive, Receipt, ReleasedKey};
 pub use database::{SavedJobs, VARIABLE};
