@@ -183,19 +183,27 @@ def large_queue():
         bullmq.ask("open", "bullmq5", "bull", "orders")
         fill(redis)
         bullmq.ask("add", "bullmq5", "bull", "orders", key="stuck")
+        # A queue that is created later may not be found before the measurement ends.
+        bullmq.ask("add", "bullmq5", "bull", "steady", key="first")
         window = Window(broker, redis)
         first, _ = window.until(lambda known: known["place"]["stuck"])
         all_keys, known = window.until(lambda known: known["place"]["pass"]["done"])
-        assert known["counts"]["keys"] == KEYS + 1, known
+        assert known["counts"]["keys"] == KEYS + 2, known
         alone, over = load(redis, bullmq), threading.Event()
         watcher = threading.Thread(target=window.watch, args=(over,))
         watcher.start()
+        # The first period also reads the adds that were sent while nobody watched.
         watched = load(redis, bullmq)
+        adds_before = window.ask("overview")["counts"]["adds"]
+        caught_up = load(redis, bullmq)
         over.set()
         watcher.join()
+        adds_read = window.ask("overview")["counts"]["adds"] - adds_before
+        assert adds_read > SECONDS * 1_000 / 2, f"the UI read only {adds_read} adds"
         bullmq.end()
     return {
-        "first stuck key, s": (first, 1), f"all {KEYS + 1:,} keys, s": (all_keys, 5), "share of a core while watched, %": (100 * (watched - alone), 5),
+        "first stuck key, s": (first, 1), f"all {KEYS + 2:,} keys, s": (all_keys, 5), "share of a core while watched, %": (100 * (watched - alone), 5),
+        "the same after catching up, %": (100 * (caught_up - alone), None),
     }
 
 
