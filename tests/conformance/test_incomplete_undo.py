@@ -64,3 +64,18 @@ def test_the_count_is_erased_with_the_last_copy(t):
     assert counts() == [(change, 1)]
     run(*erase)
     assert counts() == []
+
+
+@on("bullmq", "bunqueue")
+def test_saving_resumes_after_an_error(t):
+    remove_all(t, 1)
+    jobs = [t.server.add("q") for _ in range(40)]
+    with contextlib.closing(sqlite3.connect(os.environ["ONCEOVER_SAVED_JOBS"])) as database, database:
+        database.execute(f"CREATE TRIGGER fault BEFORE INSERT ON jobs WHEN new.id = '{jobs[15]}' BEGIN SELECT raise(ABORT, 'fault'); END")
+    output = run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr
+    saved = copies(t.address)
+    missing = set(jobs) - {copy["id"] for copy in saved}
+    assert jobs[15] in missing and not missing & {jobs[0], jobs[-1]}
+    contains(output, f"No copy was saved of {len(missing)} removed jobs")
+    undo = run(*in_queue(t, "replay", "--change", saved[0]["saved"]["change"], "--yes")).stderr
+    contains(undo, f"also deleted {len(missing)} jobs without a copy", f"Brought back {len(jobs) - len(missing)} jobs")

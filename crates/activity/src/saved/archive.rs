@@ -1,6 +1,6 @@
 //! Saves the copies of one change, and remembers what it has saved.
 
-use super::database::Fallible;
+use super::database::{Fallible, LOCK_WAIT};
 use super::{SavedJobs, ServerKey, unconfirmed};
 use crate::change::{quoted, shortened};
 use onceover_backend::saved::{CopyStore, Fate, JobCopy, ListOrder, Unsaved};
@@ -12,6 +12,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::ops::{Range, RangeInclusive};
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 /// The released keys that one entry of the activity log describes, and the characters of each name.
 const RELEASED_KEYS_MAX: usize = 20;
@@ -44,8 +45,8 @@ pub struct Archive {
     /// Whether this change has saved a copy with a [`JobCopy::tie`].
     pub(super) has_ties: AtomicBool,
     receipt: Mutex<Receipt>,
-    /// After an error, the change goes on without waiting for the file in each batch.
-    pub(super) error: OnceLock<String>,
+    /// Whether the file has failed since the last batch was saved.
+    is_failing: AtomicBool,
 }
 
 /// What a change has deleted so far.
@@ -97,7 +98,7 @@ impl Archive {
             sequence: AtomicI64::new(1),
             has_ties: AtomicBool::new(false),
             receipt: Mutex::default(),
-            error: OnceLock::new(),
+            is_failing: AtomicBool::new(false),
         })
     }
 
@@ -123,6 +124,19 @@ impl Archive {
 
     pub fn receipt(&self) -> Receipt {
         self.receipt.lock().clone()
+    }
+
+    /// After an error, each batch still tries the file, but does not wait for its lock. That wait would stall an urgent removal.
+    pub(super) fn write<T>(&self, change: impl FnOnce(&mut Connection) -> Fallible<T>) -> Result<T, String> {
+        let wait = if self.is_failing.load(Ordering::Relaxed) { Duration::ZERO } else { LOCK_WAIT };
+        self.store.write_within(wait, change).inspect_err(|_| self.is_failing.store(true, Ordering::Relaxed))
+    }
+
+    /// Returns whether this change has saved a job. Reading needs no lock.
+    fn has_copy(&self, job: &Job) -> Result<bool, String> {
+        let query =
+            "SELECT 1 FROM jobs WHERE queue IN (SELECT number FROM queues WHERE name = ?) AND id = ? AND change = ?";
+        self.write(|connection| Ok(connection.prepare(query)?.exists((&job.queue.name, &job.id, &self.change))?))
     }
 
     fn insert(
@@ -309,21 +323,19 @@ impl CopyStore for Archive {
 
     fn save(&self, copies: &[JobCopy], order: ListOrder, now: i64) -> Vec<Result<i64, String>> {
         self.has_ties.fetch_or(copies.iter().any(|copy| copy.tie.is_some()), Ordering::Relaxed);
-        let saved = match self.error.get() {
-            Some(error) => Err(error.clone()),
-            None => self.store.write(|connection| self.insert(connection, copies, order, now)),
-        };
-        saved.unwrap_or_else(|error| vec![Err(self.error.get_or_init(|| error).clone()); copies.len()])
+        let saved = self.write(|connection| self.insert(connection, copies, order, now));
+        self.is_failing.store(saved.is_err(), Ordering::Relaxed);
+        saved.unwrap_or_else(|error| vec![Err(error); copies.len()])
     }
 
     fn amend(&self, job: &Job, copy: Result<JobCopy, String>) {
         self.receipt.lock().changed_late.push(job.id.clone());
+        let was_saving = !self.is_failing.load(Ordering::Relaxed);
         // A job that could not be saved is counted when its batch is settled.
-        if self.store.is_off || self.error.get().is_some() {
+        if self.store.is_off || !self.has_copy(job).unwrap_or(was_saving) {
             return;
         }
-        if let Err(cause) = copy.and_then(|copy| self.store.write(|connection| self.overwrite(connection, job, &copy)))
-        {
+        if let Err(cause) = copy.and_then(|copy| self.write(|connection| self.overwrite(connection, job, &copy))) {
             let cause =
                 format!("Job {} changed just before its removal, and its copy is older. {cause}", quoted(&job.id));
             self.settle(vec![(Err(Unsaved::new(&job.id, cause)), Fate::Removed)]);

@@ -149,6 +149,15 @@ impl SavedJobs {
     }
 
     pub(super) fn write<T>(&self, change: impl FnOnce(&mut Connection) -> Fallible<T>) -> Result<T, String> {
+        self.write_within(LOCK_WAIT, change)
+    }
+
+    /// Fails if another program holds a lock on the file for longer than `wait`.
+    pub(super) fn write_within<T>(
+        &self,
+        wait: Duration,
+        change: impl FnOnce(&mut Connection) -> Fallible<T>,
+    ) -> Result<T, String> {
         let path = self.file.clone().transpose()?;
         let describe = |error: Box<dyn std::error::Error>| {
             let place = path.as_ref().map_or_else(|| "memory".to_owned(), |path| path.display().to_string());
@@ -161,13 +170,14 @@ impl SavedJobs {
         let mut slot = self.connection.lock();
         let opened = match slot.take() {
             Some(opened) => opened,
-            None => (open(path.as_deref()).map_err(describe)?, path.as_deref().map_or(0, file_id)),
+            None => (open(path.as_deref(), wait).map_err(describe)?, path.as_deref().map_or(0, file_id)),
         };
         let (connection, id) = slot.insert(opened);
         // SQLite would keep writing to the deleted file.
         if path.as_deref().map_or(0, file_id) != *id {
             return Err(describe("the file was deleted or replaced while it was in use".into()));
         }
+        connection.busy_timeout(wait).map_err(|error| describe(error.into()))?;
         change(connection).map_err(describe)
     }
 
@@ -233,16 +243,16 @@ fn pragma(connection: &Connection, name: &str) -> rusqlite::Result<i64> {
     connection.pragma_query_value(None, name, |row| row.get(0))
 }
 
-fn open(path: Option<&Path>) -> Fallible<Connection> {
+fn open(path: Option<&Path>, wait: Duration) -> Fallible<Connection> {
     let mut connection = match path {
         Some(path) => Connection::open(create_private(path)?)?,
         None => Connection::open_in_memory()?,
     };
-    connection.busy_timeout(LOCK_WAIT)?;
+    connection.busy_timeout(wait)?;
     let contents = "SELECT application_id, (SELECT count(*) FROM sqlite_schema) FROM pragma_application_id";
     match connection.query_row(contents, [], |row| Ok((row.get::<_, i64>(0)?, row.get::<_, i64>(1)?)))? {
         (APPLICATION_ID, _) => {}
-        (0, 0) => create_tables(&mut connection, path)?,
+        (0, 0) => create_tables(&mut connection, path, wait)?,
         _ => return Err("the file has other content".into()),
     }
     connection.execute_batch("PRAGMA secure_delete = ON; PRAGMA synchronous = NORMAL; PRAGMA temp_store = MEMORY")?;
@@ -291,14 +301,14 @@ fn create_private(path: &Path) -> Fallible<PathBuf> {
 }
 
 #[cfg_attr(not(unix), allow(unused_variables))]
-fn create_tables(connection: &mut Connection, path: Option<&Path>) -> Fallible<()> {
+fn create_tables(connection: &mut Connection, path: Option<&Path>, wait: Duration) -> Fallible<()> {
     // The user may have created the empty file.
     #[cfg(unix)]
     if let Some(path) = path {
         std::fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o600))?;
     }
     // SQLite does not wait for the lock that changes the journal mode.
-    let deadline = Instant::now() + LOCK_WAIT;
+    let deadline = Instant::now() + wait;
     while let Err(error) = connection.execute_batch("PRAGMA auto_vacuum = FULL; PRAGMA journal_mode = WAL") {
         if error.sqlite_error_code() != Some(ErrorCode::DatabaseBusy) || Instant::now() > deadline {
             return Err(error.into());

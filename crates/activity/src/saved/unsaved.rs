@@ -1,9 +1,7 @@
 //! Counts the jobs that a change has deleted without a copy, so that its undo does not look complete.
 
 use super::Archive;
-use super::database::LOCK_WAIT;
 use rusqlite::OptionalExtension;
-use std::time::Duration;
 
 impl Archive {
     /// Stores this change's count, if it has a copy to undo. The next batch corrects a write that has failed.
@@ -12,15 +10,8 @@ impl Archive {
         if receipt.saved == 0 || receipt.unsaved == 0 {
             return;
         }
-        let jobs = receipt.unsaved.cast_signed();
-        // A lock that has already cost some copies must not delay every batch.
-        let wait = if self.error.get().is_some() { Duration::ZERO } else { LOCK_WAIT };
-        let _ = self.store.write(|connection| {
-            connection.busy_timeout(wait)?;
-            let written = connection.execute("INSERT OR REPLACE INTO unsaved VALUES (?, ?)", (&self.change, jobs));
-            connection.busy_timeout(LOCK_WAIT)?;
-            Ok(written?)
-        });
+        let row = (&self.change, receipt.unsaved.cast_signed());
+        let _ = self.write(|connection| Ok(connection.execute("INSERT OR REPLACE INTO unsaved VALUES (?, ?)", row)?));
     }
 
     /// Returns 0 if the change has no such jobs, or could not record them.
