@@ -79,3 +79,11 @@ def test_saving_resumes_after_an_error(t):
     contains(output, f"No copy was saved of {len(missing)} removed jobs")
     undo = run(*in_queue(t, "replay", "--change", saved[0]["saved"]["change"], "--yes")).stderr
     contains(undo, f"also deleted {len(missing)} jobs without a copy", f"Brought back {len(jobs) - len(missing)} jobs")
+
+
+@on("bullmq")
+def test_a_queue_that_the_change_did_not_touch_gets_no_warning(t):
+    change = remove_all(t, TOO_LARGE, 1)
+    output = run("replay", t.address, "--queue", "other", "--change", change, "--yes", code=3).stderr
+    contains(output, "No saved jobs were found in this queue")
+    assert "without a copy" not in output

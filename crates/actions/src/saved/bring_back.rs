@@ -131,7 +131,10 @@ impl BringBack {
             let missing = explain_missing(&copies.archive, &copies.selection)?;
             let older_copies = text::older_copies(&copies.archive, &copies.selection)?;
             let mut plan = BringBack { missing, older_copies, superseded, repeats, is_single, ..BringBack::default() };
-            if !is_single && let Some(change) = &copies.selection.change {
+            if !is_single
+                && plan.missing.is_none()
+                && let Some(change) = &copies.selection.change
+            {
                 plan.unsaved = text::unsaved_note(&copies.archive, change)?;
             }
             let mut queues: HashMap<QueueName, QueueFacts> = HashMap::new();
