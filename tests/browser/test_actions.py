@@ -85,13 +85,18 @@ class Tour:
         """An action can depend on its row's state, so the context menu repeats everything but links on each row."""
         return (entry, label) in self.triggered and (entry != "context menu" or label.startswith(("Show", "View", "Copy")))
 
+    def activate(self, row):
+        """Puts the cursor on a row. If the list is sorted again between finding and focusing its element, that element has another row."""
+        active = row.and_(self.page.locator(".active"))
+        until("the row is active", lambda: row.focus() or active.count() == 1)
+
     def visit_row(self, screen, row, query=""):
         stage = self.stage
 
         def after_focus(*steps):
             def reveal():
                 self.show(screen + query)
-                row.focus()
+                self.activate(row)
                 for step in steps:
                     step()
             return reveal
