@@ -2,6 +2,7 @@
 import os
 import shutil
 
+import msgpack
 import pytest
 
 from attach.import_tools import ok, process_all, run_embedded, run_import, sql
@@ -53,6 +54,18 @@ def test_unusual_values(file, broker):
             same(queues, ["Send-Email", "tenant-42", "tenant-42-2", "mails-2"])
             same([restarted.call("IsPaused", queue=name)["paused"] for name in ("tenant-42", "tenant-42-2")], [False, True])
             same([schedule["queue"] for schedule in restarted.call("CronList")["crons"]], ["Send-Email"])
+
+
+def test_fields_of_newer_versions(file, broker):
+    """a deferred add and the options that Onceover lacks are reported, and a count in removeOnFail deletes no job"""
+    newer = {"weight": 3, "removeOnFail": 5, "deduplicationNextJob": {"name": "job", "data": {}, "uniqueKey": "user:42"}}
+    sql(file, "UPDATE jobs SET extended_options = ? WHERE id = 'plain'", msgpack.packb(newer))
+    dead = {"id": "dead", "queue": "mails", "name": "job", "data": {}, "createdAt": 1, "removeOnFail": 5}
+    sql(file, "INSERT INTO dlq (job_id, queue, entry, entered_at) VALUES ('dead', 'mails', ?, 1)", msgpack.packb({"job": dead}))
+    with broker.connect() as wire:
+        report = run_import(file, broker.data)
+        contains(report, "1 job: a deferred add", "key user:42", "weight", "removeOnFail with a count or age")
+        same([job(wire, name)["removeOnFail"] for name in ("plain", "dead")], [False, False])
 
 
 def test_requested_names(file, broker):

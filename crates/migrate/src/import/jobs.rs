@@ -21,6 +21,7 @@ use std::sync::Arc;
 const ESSENTIAL_FIELDS: [&str; 6] = ["dependsOn", "childrenIds", "parentId", "groupId", "uniqueKey", "repeat"];
 /// Fields that a job can run without.
 const OPTIONAL_FIELDS: [&str; 6] = ["tags", "stackTraceLimit", "keepLogs", "sizeLimit", "debounceId", "debounceTtl"];
+const UNSUPPORTED_FIELDS: [&str; 4] = ["weight", "telemetry", "deferredFailure", "deduplicationReschedule"];
 const FLAGS: [&str; 6] = [
     "lifo",
     "durable",
@@ -103,6 +104,7 @@ fn queued_job(source: &Source<'_>, record: Record<'_>, notes: &mut Vec<Note>) ->
     let created_at = identity.log_entry.created_at;
     let (run_at, started_at) = (record.timestamp("runAt").unwrap_or(created_at), record.timestamp("startedAt"));
     let mut add = add(record, &identity, notes)?;
+    note_unsupported(record, notes);
     let spec = Arc::make_mut(&mut add.spec);
     if started_at.is_none() {
         spec.delay = run_at.since(created_at).max(Millis(0));
@@ -129,6 +131,25 @@ fn queued_job(source: &Source<'_>, record: Record<'_>, notes: &mut Vec<Note>) ->
         failed_children: Vec::new(),
         renamed_parent_queue,
     })
+}
+
+/// Reports what bunqueue has stored since version 2.9.27, and Onceover cannot import.
+fn note_unsupported(record: Record<'_>, notes: &mut Vec<Note>) {
+    for name in UNSUPPORTED_FIELDS {
+        if record.get(name).is_some() {
+            notes.push(Reason::OptionUnsupported.with(name));
+        }
+    }
+    // A row has a flag with the same name as the field in its `extended` column.
+    let extended = record.inner("extended").unwrap_or(record);
+    for name in ["removeOnComplete", "removeOnFail"] {
+        if extended.is_retention(name) {
+            notes.push(Reason::OptionUnsupported.with(format!("{name} with a count or age")));
+        }
+    }
+    if let Some(deferred) = record.inner("deduplicationNextJob") {
+        notes.push(Reason::DeferredAddDropped.with(format!("key {}", deferred.text("uniqueKey").unwrap_or_default())));
+    }
 }
 
 fn identity(source: &Source<'_>, record: Record<'_>) -> Option<SourceJob> {
@@ -178,6 +199,7 @@ fn add(record: Record<'_>, identity: &SourceJob, notes: &mut Vec<Note>) -> Resul
             ttl: options.duration("deduplicationTtl"),
             extend: record.is_set("deduplicationExtend"),
             replace: record.is_set("deduplicationReplace"),
+            keep_last: record.is_set("deduplicationKeepLastIfActive"),
             ..DedupRequest::default()
         };
         if let Some(schedule) = key.strip_prefix(&overlap_key("")) {

@@ -24,8 +24,9 @@ impl Options<'_, '_> {
             spec.max_attempts = attempts as u32;
         }
         spec.backoff = self.backoff();
-        spec.remove_on_complete = self.record.is_set("removeOnComplete");
-        spec.remove_on_fail = self.record.is_set("removeOnFail");
+        let removes = |name| self.record.is_set(name) && !self.record.is_retention(name);
+        spec.remove_on_complete = removes("removeOnComplete");
+        spec.remove_on_fail = removes("removeOnFail");
         let rare = spec.rare.get_or_insert_default();
         (rare.timeout, rare.ttl) = (self.duration("timeout"), self.duration("ttl"));
         rare.stall_timeout = self.duration("stallTimeout");

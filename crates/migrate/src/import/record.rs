@@ -133,6 +133,12 @@ impl<'a> Record<'a> {
             || self.number(name).is_some_and(|n| n != 0.0)
     }
 
+    /// Returns whether a `removeOn` option says how many jobs to keep, or for how long. Only a map can store that, because a row's
+    /// numbers are booleans.
+    pub fn is_retention(&self, name: &str) -> bool {
+        self.row.is_none() && self.get(name).is_some_and(|raw| !matches!(raw.value(), Value::Bool(_)))
+    }
+
     /// Copies those of the named fields that are not null.
     pub fn copy(&self, names: &[&str], to: &mut MapWriter<'_>) {
         for name in names {

@@ -29,6 +29,8 @@ pub enum Reason {
     PriorityClamped,
     DurationClamped,
     FieldDropped,
+    OptionUnsupported,
+    DeferredAddDropped,
     SettingDropped,
     WasActive,
     KeyInUse,
@@ -60,6 +62,12 @@ impl Reason {
                 (Adjusted, "a negative or infinite duration was set to the nearest allowed value.")
             }
             Reason::FieldDropped => (Adjusted, "an invalid field was skipped."),
+            Reason::OptionUnsupported => (Adjusted, "an option that Onceover does not support was skipped."),
+            Reason::DeferredAddDropped => (
+                Adjusted,
+                "a deferred add (keepLastIfActive) was not imported. It is still in the bunqueue database. To have its work done \
+                 here, send the latest add with its key again.",
+            ),
             Reason::SettingDropped => (Adjusted, "an invalid setting was skipped. Set it again with a valid value."),
             Reason::WasActive => (
                 Adjusted,
