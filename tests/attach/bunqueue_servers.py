@@ -15,6 +15,7 @@ from kit.assertions import PATIENCE_S, same, until
 from kit.wire import Wire
 
 MODULES = os.path.join(ROOT, "tests", "sdk", "npm", "node_modules")
+BUNQUEUE = os.environ.get("BUNQUEUE_PACKAGE") or os.path.join(MODULES, "bunqueue")
 BUNQUEUE_28 = os.path.join(ROOT, "tests", "attach", "npm", "node_modules", "bunqueue28")
 TOKEN = "a token"
 SILENT = {"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL}
@@ -26,7 +27,8 @@ class Postgres:
     def __enter__(self):
         self.folder, port = tempfile.TemporaryDirectory(prefix="onceover-postgres-"), str(reserve_port())
         self.url = f"postgres://ada@127.0.0.1:{port}/postgres"
-        self.programs = programs = os.path.dirname(max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default=shutil.which("initdb")))
+        initdb = os.environ.get("INITDB") or max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default=shutil.which("initdb"))
+        self.programs = programs = os.path.dirname(initdb)
         options = {"cwd": self.folder.name, **SILENT}
         # It refuses to run as root.
         if os.geteuid() == 0:
@@ -61,7 +63,7 @@ class Server:
     """bunqueue from npm. `package` is the folder of another version."""
 
     def __init__(self, postgres=None, env=None, package=None):
-        self.package = package or os.path.join(MODULES, "bunqueue")
+        self.package = package or BUNQUEUE
         self.env = env or {}
         self.folder, self.port = tempfile.TemporaryDirectory(prefix="onceover-bunqueue-"), reserve_port()
         self.file, self.url = os.path.join(self.folder.name, "data.db"), f"bunqueue://127.0.0.1:{self.port}"

@@ -38,7 +38,7 @@ def file(broker, shared_files):
 def run(*args, code=0, **env):
     env = {name: value for name, value in os.environ.items() if name.startswith("ONCEOVER_")} | env
     done = subprocess.run([program(), *map(str, args)], env=env, input="", capture_output=True, text=True, timeout=PATIENCE_S)
-    assert done.returncode == code, done.stderr
+    assert code in (None, done.returncode), done.stderr
     return done
 
 

@@ -13,7 +13,7 @@ use std::collections::HashSet;
 /// What a release does with an add that is deferred until the key's owner finishes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DeferredAdd {
-    /// Keeps the add.
+    /// Keeps the add, if the server can.
     Keep,
     /// Discards the add.
     Discard,
@@ -24,6 +24,7 @@ pub enum DeferredAdd {
 impl DeferredAdd {
     pub fn is_discarded(self, key: &Key) -> bool {
         match self {
+            _ if key.release_discards_deferred_add => true,
             DeferredAdd::Keep => false,
             DeferredAdd::Discard => true,
             DeferredAdd::DiscardIfOrphaned => key.verdict() != Verdict::Held,
@@ -142,7 +143,8 @@ pub async fn check_release(backend: &Guarded, keys: &[Key]) -> Result<(), Error>
 
 /// Refuses to discard a deferred add that is part of its key's owner.
 pub fn check_discard(backend: &Guarded, key: &Key, deferred: DeferredAdd) -> Result<(), ActionError> {
-    if !key.has_deferred_add || !deferred.is_discarded(key) || backend.system().is_on_redis() {
+    let can_discard = backend.system().is_on_redis() || key.release_discards_deferred_add;
+    if !key.has_deferred_add || !deferred.is_discarded(key) || can_discard {
         return Ok(());
     }
     let message = "Nothing was changed. In a bunqueue queue, a deferred add is stored with the key's owner, so a release cannot discard \

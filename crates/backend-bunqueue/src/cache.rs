@@ -4,7 +4,7 @@
 //! reports the same state, and for at most [`CACHE_MAX_AGE`], since other fields can change without the state.
 
 use crate::bunqueue::failed_ids::FailedIds;
-use crate::bunqueue::numbers;
+use crate::bunqueue::{deferred, numbers};
 use crate::page_size::size_of_value;
 use crate::parse;
 use onceover_backend::budget::PREVIEW_BYTES;
@@ -27,6 +27,8 @@ pub struct Row {
     pub job: Job,
     pub dedup: Dedup,
     pub has_custom_id: bool,
+    /// Set if a bunqueue record has a deferred add.
+    pub deferred_version: Option<String>,
     /// The size of the record that the server sent.
     pub record_bytes: usize,
     pub read_at: Instant,
@@ -36,7 +38,14 @@ impl Row {
     pub fn new(record: &Value) -> Option<Row> {
         let (job, dedup) = (parse::job(record)?, parse::dedup(record));
         let has_custom_id = numbers::to_text(&record["customId"]).as_ref() == Some(&job.id);
-        Some(Row { job, dedup, has_custom_id, record_bytes: size_of_value(record), read_at: Instant::now() })
+        Some(Row {
+            job,
+            dedup,
+            has_custom_id,
+            deferred_version: deferred::version(record),
+            record_bytes: size_of_value(record),
+            read_at: Instant::now(),
+        })
     }
 
     pub fn is_worth_caching(&self) -> bool {

@@ -1,7 +1,7 @@
 //! Releases keys, and changes jobs and queues. Each change is checked against a recent read, because only a removal on an Onceover
 //! broker can be conditional.
 
-use crate::bunqueue::{failed_ids, held_id, keys, last_read, postgres};
+use crate::bunqueue::{deferred, failed_ids, held_id, keys, last_read, postgres};
 use crate::checked::{self, Checkpoint};
 use crate::connection::Command;
 use crate::group::GROUP_SIZE;
@@ -16,6 +16,7 @@ use std::time::Duration;
 /// On SQLite, `Cancel` changes the server's memory first, and does not undo that if its database fails.
 const HALF_REMOVED: &str = " If the job is still listed, bunqueue may have removed it only from its memory. It then neither runs nor can \
     be removed until bunqueue restarts.";
+const HAD_COMPLETED: &str = "The job completed just before its removal. Its work was done, and the server has deleted only its record and result.";
 pub const COMPLETED_NOT_REMOVABLE: &str =
     "Completed jobs cannot be removed individually over this connection. Use `onceoverd clean` to remove old ones.";
 
@@ -40,7 +41,9 @@ pub(crate) fn unchanged_job(kind: ServerKind, job: &Job, record: &Value, change:
     let current = parse::job(record).filter(|now| is_same(now) && now.may_have_data_of(job))?;
     let copied = job.copied.as_ref().map_or("", |copied| &copied.job);
     let is_copy_outdated = !copied.is_empty() && copied != crate::copies::version(record);
-    if is_copy_outdated || (change == JobChange::Remove && current.priority != job.priority) {
+    let copied_add = job.copied.as_ref().and_then(|copied| copied.deferred_add.as_deref()).unwrap_or_default();
+    let is_add_outdated = !copied_add.is_empty() && deferred::version(record).is_some_and(|now| now != copied_add);
+    if is_copy_outdated || is_add_outdated || (change == JobChange::Remove && current.priority != job.priority) {
         return None;
     }
     Some(current)
@@ -74,21 +77,20 @@ impl Client {
     pub(crate) async fn release(&self, key: &Key, current: Option<Key>, since: Checkpoint) -> Result<Outcome, Error> {
         let is_unchanged = current.is_some_and(|current| current.is_unchanged_since(key));
         let Some(owner) = key.owner.as_ref().filter(|_| is_unchanged) else { return Ok(Outcome::Stale) };
-        let command = match owner.state {
+        let response = if owner.state == JobState::Gone {
             // A key with a TTL can outlive its job, and then cannot be found through it.
-            JobState::Gone => {
-                json!({ "cmd": "RemoveDeduplicationKey", "queue": key.queue.name, "deduplicationId": key.key })
-            }
-            _ => {
-                let Some(id) = held_id::find(self, owner.id.as_str().into()).await? else {
-                    return Ok(Outcome::Refused(held_id::SHARED_ID.to_owned()));
-                };
-                json!({ "cmd": "RemoveJobDeduplicationKey", "id": id })
-            }
+            let command =
+                json!({ "cmd": "RemoveDeduplicationKey", "queue": key.queue.name, "deduplicationId": key.key });
+            // A lost connection shows only when it is used.
+            self.now().await?;
+            self.connection.execute_checked(since, Command::Tree(&command)).await??
+        } else {
+            let Some(id) = held_id::find(self, owner.id.as_str().into()).await? else {
+                return Ok(Outcome::Refused(held_id::SHARED_ID.to_owned()));
+            };
+            let saved = key.copied.as_ref().and_then(|copied| copied.deferred_add.clone());
+            deferred::release(self, since, &id, deferred::Known { exists: key.has_deferred_add, saved }).await??
         };
-        // A lost connection shows only when it is used.
-        self.now().await?;
-        let response = self.connection.execute_checked(since, Command::Tree(&command)).await??;
         self.evict(&owner.id);
         Ok(if response["data"]["removed"] == true || response["data"]["count"] == 1 {
             Outcome::Applied
@@ -196,7 +198,9 @@ impl Client {
             command[field] = record["id"].clone();
         }
         let response = if change == JobChange::Remove && self.kind == ServerKind::Bunqueue {
-            let response = last_read::remove(self, checkpoint, &checked, &record, &command).await?;
+            let Some(response) = last_read::remove(self, checkpoint, &checked, &record, &command).await? else {
+                return Ok(Outcome::Refused(HAD_COMPLETED.to_owned()));
+            };
             match check_stored(response) {
                 Err(error) if job.state.is_unfinished() && postgres::is_in_use(self).await != Ok(true) => {
                     return Err(Error::new(error.kind, error.message + HALF_REMOVED));

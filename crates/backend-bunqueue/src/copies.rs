@@ -1,5 +1,6 @@
 //! Reads jobs and deferred adds exactly as they are stored, and turns such copies into adds.
 
+use crate::bunqueue::deferred;
 use crate::group::GROUP_SIZE;
 use crate::onceover::adds::AddPages;
 use crate::onceover::logged_add::{job_fields, job_query, requests};
@@ -27,13 +28,13 @@ const TIE_FIELDS: [&str; 9] = [
 ];
 
 /// The fields of a record that a copy has, besides [`replay::OPTIONS`].
-const COPIED_FIELDS: [&str; 7] =
-    ["data", "createdAt", "runAt", "backoffConfig", "deduplicationTtl", "deduplicationExtend", "deduplicationReplace"];
+const COPIED_FIELDS: [&str; 4] = ["data", "createdAt", "runAt", "backoffConfig"];
 
 /// Returns the [`JobCopy::version`] of a response to `GetJob`.
 pub(crate) fn version(record: &Value) -> String {
     let mut hasher = DefaultHasher::new();
-    for name in replay::OPTIONS.iter().chain(&COPIED_FIELDS) {
+    let dedup_fields = replay::DEDUP_OPTIONS.map(|(_, field)| field);
+    for name in replay::OPTIONS.iter().chain(&COPIED_FIELDS).chain(&dedup_fields) {
         record[name].hash(&mut hasher);
     }
     format!("{:x}", hasher.finish())
@@ -157,7 +158,11 @@ impl Client {
     }
 
     /// `exact` has the [`job_fields`], if they were read.
-    fn build_copy(&self, PackedRecord { record, data, generation }: PackedRecord, exact: Option<Value>) -> CopyRead {
+    fn build_copy(
+        &self,
+        PackedRecord { record, data, generation, .. }: PackedRecord,
+        exact: Option<Value>,
+    ) -> CopyRead {
         let Some(job) = parse::job(&record) else { return Ok(None) };
         let links = replay::links(&record);
         let mut fields = exact
@@ -177,8 +182,11 @@ impl Client {
         }))
     }
 
-    /// The protocol returns a deferred add only from the add log.
+    /// An Onceover broker returns a deferred add only from its add log.
     pub(crate) async fn read_deferred_add(&self, owner: &Job) -> CopyRead {
+        if self.kind == ServerKind::Bunqueue {
+            return deferred::read(self, &owner.id).await;
+        }
         let Some(key) = &owner.key else { return Ok(None) };
         let mut pages = AddPages::new(self, Some(&owner.queue.name), AddsMode::Past);
         while let Some(page) = pages.next().await? {

@@ -1,6 +1,7 @@
 //! Finds the refusals of a server before a change is sent.
 
 use crate::bunqueue::features::{Feature, UPGRADE};
+use crate::bunqueue::{deferred, keep_last, limits};
 use crate::{Client, Push, ServerKind};
 use onceover_backend::{Error, Intent, JobState, QueueName};
 use serde_json::{Value, json};
@@ -15,7 +16,13 @@ impl Client {
         let push = Push::from(request);
         match self.kind() {
             ServerKind::Bunqueue => {
-                crate::bunqueue::limits::check(&push)?;
+                limits::check(self, &push)?;
+                if is_duplicate
+                    && request.job.replace
+                    && let Some(owner) = deferred::read_owner(self, request).await?
+                {
+                    keep_last::check_replace(request, &owner.record)?;
+                }
                 self.check_features(request.job.id.as_deref(), &push.fields).await
             }
             ServerKind::Onceover if is_duplicate => Ok(()),

@@ -3,7 +3,7 @@
 //! The HTTP API of an older Onceover accepts only JSON. On such a link, a payload that JSON could change is refused.
 
 use crate::Client;
-use crate::bunqueue::{held_id, numbers};
+use crate::bunqueue::{deferred, held_id, numbers};
 use crate::connection::{Command, Connection};
 use crate::response::Response;
 use bytes::{Bytes, BytesMut};
@@ -19,6 +19,8 @@ pub struct PackedRecord {
     pub record: Value,
     /// `Ok(None)` if the job has no payload, and an error if its exact bytes are unknown.
     pub data: Result<Option<Bytes>, Error>,
+    /// The payload of the [deferred add](deferred) in a bunqueue record.
+    pub deferred_data: Option<Bytes>,
     /// Orders the jobs by their creation. An Onceover broker reports it with a job's version.
     pub generation: Option<i64>,
 }
@@ -57,14 +59,17 @@ impl Connection {
             response => response?,
         };
         let body = if as_json { from_json(&body).map(Bytes::from).unwrap_or_default() } else { body };
-        let data = match Raw::parse_response(&body).ok().and_then(|response| field(response, "job")) {
+        let job = Raw::parse_response(&body).ok().and_then(|response| field(response, "job"));
+        let deferred_data = job.and_then(|job| deferred_payload(&body, job));
+        let data = match job {
             None => Err(Error::new(ErrorKind::Other, format!("Cannot read the payload of job {id}."))),
             Some(job) => match field(job, "data") {
                 Some(data) if as_json && has_value(data, may_be_converted) => Err(self.json_only()),
                 data => Ok(data.map(|data| body.slice_ref(data.bytes()))),
             },
         };
-        Ok(Some(PackedRecord { record: response["job"].take(), data, generation: response["generation"].as_i64() }))
+        let generation = response["generation"].as_i64();
+        Ok(Some(PackedRecord { record: response["job"].take(), data, deferred_data, generation }))
     }
 
     /// Sends a MessagePack command like [`Connection::execute`].
@@ -99,18 +104,27 @@ impl Connection {
 /// Returns the job in a MessagePack response to `GetJob`.
 pub(crate) fn record_in(body: &Bytes) -> Option<PackedRecord> {
     let job = field(Raw::parse_response(body).ok()?, "job")?;
-    Some(PackedRecord { record: to_json_value(job.bytes()), data: Ok(payload(body, job)), generation: None })
+    Some(PackedRecord {
+        record: to_json_value(job.bytes()),
+        data: Ok(payload(body, job)),
+        deferred_data: deferred_payload(body, job),
+        generation: None,
+    })
 }
 
-/// Works like [`record_in`], but reuses a `response` that is already decoded.
+/// Works like [`record_in`] for an Onceover broker, but reuses a `response` that is already decoded.
 pub(crate) fn decoded_record(mut response: Value, body: &Bytes) -> Option<PackedRecord> {
     let job = field(Raw::parse_response(body).ok()?, "job")?;
     let generation = response["generation"].as_i64();
-    Some(PackedRecord { record: response["job"].take(), data: Ok(payload(body, job)), generation })
+    Some(PackedRecord { record: response["job"].take(), data: Ok(payload(body, job)), deferred_data: None, generation })
 }
 
 fn payload(body: &Bytes, job: Raw<'_>) -> Option<Bytes> {
     field(job, "data").map(|data| body.slice_ref(data.bytes()))
+}
+
+fn deferred_payload(body: &Bytes, job: Raw<'_>) -> Option<Bytes> {
+    payload(body, field(job, deferred::FIELD)?)
 }
 
 pub(crate) fn pack(value: &Value) -> BytesMut {

@@ -1,6 +1,6 @@
 //! Converts responses to the types of `onceover_backend` (docs/protocol.md, "Job record").
 
-use crate::bunqueue::numbers;
+use crate::bunqueue::{deferred, numbers};
 use onceover_backend::{Content, Dedup, Error, ErrorKind, Job, JobDetail, JobState, QueueName, RowLinks, Schedule};
 use serde::Deserialize;
 use serde_json::Value;
@@ -43,8 +43,16 @@ pub(crate) fn dedup(record: &Value) -> Dedup {
         ttl_ms: record["deduplicationTtl"].as_u64(),
         extend: flag("deduplicationExtend"),
         replace: flag("deduplicationReplace"),
+        keep_last: flag("deduplicationKeepLastIfActive"),
+        reschedule: flag("deduplicationReschedule"),
         ..Dedup::default()
     }
+}
+
+/// Returns the state of the last step in a job record's timeline, or an empty string if it has none.
+pub(crate) fn last_state(record: &Value) -> &str {
+    let last_step = record["timeline"].as_array().and_then(|steps| steps.last());
+    last_step.and_then(|step| step["state"].as_str()).unwrap_or_default()
 }
 
 /// The fields of a job record that the server sets. bunqueue stores the others as a client sent them, so they can have any type.
@@ -102,7 +110,7 @@ pub(crate) fn job(job: &Value) -> Option<Job> {
             replayed_by: None,
             depends_on: job_ids(&job["dependsOn"]),
             repeats: job["repeat"].is_object(),
-            has_deferred_add: record.has_deferred_add == Some(true),
+            has_deferred_add: record.has_deferred_add == Some(true) || job[deferred::FIELD].is_object(),
             is_tied: links.tie().is_some(),
             expires_at: job["createdAt"].as_f64().zip(job["ttl"].as_f64()).map(|(at, ttl)| (at + ttl) as i64),
             stalls: record.stall_count.unwrap_or(0),

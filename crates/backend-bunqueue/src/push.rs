@@ -1,5 +1,6 @@
 //! Builds and sends the `PUSH` command of an add or a replay.
 
+use crate::bunqueue::features::Feature;
 use crate::bunqueue::numbers;
 use crate::edit::merged;
 use crate::response::{Rejection, Response};
@@ -145,8 +146,9 @@ impl Client {
         if job.reschedule {
             return Err(Error::invalid("dedup.reschedule", "Only BullMQ supports `reschedule`."));
         }
-        if job.keep_last && self.kind == ServerKind::Bunqueue {
-            return Err(Error::invalid("dedup.keepLastIfActive", "bunqueue does not support `keepLastIfActive`."));
+        if job.keep_last && self.lacks(Feature::DeferredAdds) {
+            let message = "bunqueue supports `keepLastIfActive` only since version 2.9.29.";
+            return Err(Error::invalid("dedup.keepLastIfActive", message));
         }
         let keep_last = job.keep_last.then_some(true);
         let dedup =

@@ -9,7 +9,7 @@ use onceover_engine::model::deduplication_rule::is_rule_key;
 use serde_json::{Value, json};
 
 /// Fields of a job record that `PUSH` accepts under the same names.
-pub(crate) const OPTIONS: [&str; 20] = [
+pub(crate) const OPTIONS: [&str; 23] = [
     "queue",
     "name",
     "priority",
@@ -30,6 +30,17 @@ pub(crate) const OPTIONS: [&str; 20] = [
     "sizeLimit",
     "debounceId",
     "debounceTtl",
+    "weight",
+    "telemetry",
+    "deferredFailure",
+];
+/// The fields of `PUSH`'s `dedup`, each with its name in a job record.
+pub(crate) const DEDUP_OPTIONS: [(&str, &str); 5] = [
+    ("ttl", "deduplicationTtl"),
+    ("extend", "deduplicationExtend"),
+    ("replace", "deduplicationReplace"),
+    ("keepLastIfActive", "deduplicationKeepLastIfActive"),
+    ("reschedule", "deduplicationReschedule"),
 ];
 const UNKNOWN_DELAY: &str = "The job was added with a delay, which the server overwrote when the job was retried. Retry the job, or \
     add it again with `onceoverd add --delay`.";
@@ -67,8 +78,11 @@ pub(crate) fn fields_with_delay(record: &Value, server: ServerKind, delay: u64) 
         fields["uniqueKey"] = Value::Null;
     }
     if !fields["uniqueKey"].is_null() {
-        let [ttl, extend, replace] = ["Ttl", "Extend", "Replace"].map(|name| &record[format!("deduplication{name}")]);
-        fields["dedup"] = json!({ "ttl": ttl, "extend": extend, "replace": replace });
+        for (option, name) in DEDUP_OPTIONS {
+            if let Some(value) = record.get(name) {
+                fields["dedup"][option] = value.clone();
+            }
+        }
     }
     fields
 }

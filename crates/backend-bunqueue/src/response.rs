@@ -34,7 +34,7 @@ impl Rejection {
 
     /// Returns whether `Cancel` found no job that it could remove.
     pub(crate) fn is_not_cancelable(&self) -> bool {
-        self.reason == "Job not found or cannot be cancelled"
+        self.reason == "Job not found or cannot be cancelled" || self.reason.starts_with("Job cannot be cancelled: ")
     }
 
     /// Returns whether an add with `extend` reset the key's TTL and was then rejected.

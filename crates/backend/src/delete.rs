@@ -202,7 +202,7 @@ impl Guarded {
         // A broker's response has the same decision for the first deferred add and a later one. The owner can have changed meanwhile.
         let had_deferred_add = jobs.iter().any(|job| job.id == added.job && job.links.has_deferred_add);
         added.overwrote_deferred_add = added.decision == Decision::DeferredUpdated
-            || (added.decision == Decision::Deferred && had_deferred_add && !self.system().is_on_redis());
+            || (added.decision == Decision::Deferred && had_deferred_add && self.system() == System::Onceover);
         let mut outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome_of_add(job, &added)).collect();
         if let Some(leftover) = leftover
             && let Ok(remaining) = self.read(self.backend.read_deferred_add(&leftover)).await

@@ -56,7 +56,8 @@ impl Guarded {
             if links.iter().any(|links| links.is_awaited) {
                 return Err(has_dependents());
             }
-            let target = Target { job, consequences: Vec::new(), level: 0 };
+            let consequences = links.into_iter().flat_map(|links| links.consequences).collect();
+            let target = Target { job, consequences, level: 0 };
             match self.change_batch(&[target], JobChange::Remove, ListOrder::Unknown).await?.pop() {
                 Some(Outcome::Applied) => return Ok(true),
                 Some(outcome) if outcome == Refusal::Awaited.into() => return Err(has_dependents()),

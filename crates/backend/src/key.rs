@@ -45,6 +45,8 @@ pub struct Key {
     pub is_generated_id: bool,
     /// Whether a deferred add will become a job when the owner finishes.
     pub has_deferred_add: bool,
+    /// Whether the key has a deferred add that the server deletes if the key is released.
+    pub release_discards_deferred_add: bool,
     /// Changes when a newer add overwrites the deferred one; `None` if the server does not show that.
     pub deferred_version: Option<String>,
     /// Set only while the deferred add is being deleted.

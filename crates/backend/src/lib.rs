@@ -35,6 +35,7 @@ mod change;
 mod consequence;
 mod content;
 mod copy_match;
+mod deferred_copy;
 mod delete;
 mod deletions;
 mod error;

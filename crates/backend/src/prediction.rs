@@ -24,6 +24,8 @@ pub struct Prediction {
     pub is_key_unknown: bool,
     /// Whether the add would replace the key's owner if it had `replace`.
     pub can_replace: bool,
+    /// Whether `reschedule` would restart the delay of the key's owner.
+    pub is_rescheduling: bool,
     pub losses: Vec<Loss>,
     /// Whether the add would delete a job that has [`Consequence::UncheckedDependents`].
     pub has_unchecked_dependents: bool,
@@ -42,7 +44,7 @@ pub struct KeyOwner {
     pub has_deferred_add: bool,
 }
 
-/// Decides an add whose key is held.
+/// Decides an add whose key is held. The add must have no options that its server lacks.
 pub fn decide_duplicate(system: System, add: &AddKey, owner: KeyOwner) -> DecisionCode {
     let rule_set = match system {
         System::BullMq | System::Bull => RuleSet::BullMq,
@@ -54,13 +56,15 @@ pub fn decide_duplicate(system: System, add: &AddKey, owner: KeyOwner) -> Decisi
         ttl: add.dedup.ttl_ms.map(|ttl| Millis(i64::try_from(ttl).unwrap_or(i64::MAX))),
         extend: add.dedup.extend,
         replace: add.dedup.replace,
-        keep_last: add.dedup.keep_last && rule_set.rules().has_keep_last,
+        keep_last: add.dedup.keep_last,
     };
     let policy = if system == System::Bull { DedupPolicy::Default } else { DedupPolicy::of(&request) };
     match rule_set.decide(engine_state(owner.state), policy, owner.is_awaited, Timestamp(0)) {
         DedupDecision::Admit | DedupDecision::TransferFromFinished => DecisionCode::Created,
         DedupDecision::ReturnOwner => DecisionCode::ExistingKey,
         DedupDecision::ExtendOwner { .. } => DecisionCode::Extended,
+        // bunqueue checks `reschedule` before `extend`.
+        DedupDecision::RejectAndExtend { .. } if add.dedup.reschedule => DecisionCode::ExistingKey,
         // A rule never causes an error.
         DedupDecision::RejectAndExtend { .. } if add.is_from_rule => DecisionCode::Extended,
         DedupDecision::RejectDependents if add.is_from_rule => DecisionCode::CreatedTwin,
@@ -117,6 +121,9 @@ impl Prediction {
         self.decision = decide_duplicate(system, &self.add, owner);
         self.can_replace =
             !self.add.is_from_rule && decide_duplicate(system, &replacing, owner) == DecisionCode::Replaced;
+        let is_ready = matches!(owner.state, JobState::Waiting | JobState::Prioritized);
+        let can_be_rescheduled = owner.state == JobState::Delayed || (is_ready && system == System::Bunqueue);
+        self.is_rescheduling = dedup.reschedule && !dedup.replace && can_be_rescheduled;
         let owner_id = held.owner.as_ref().map(|owner| owner.id.clone()).unwrap_or_default();
         let clears_ttl =
             system == System::BullMq && dedup.keep_last && dedup.extend && dedup.ttl_ms.is_some() && !dedup.replace;

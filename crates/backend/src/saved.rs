@@ -1,6 +1,7 @@
 //! The copies that are saved before a job is deleted (docs/removed-jobs.md).
 
 pub use crate::copy_match::CopyMatch;
+pub use crate::deferred_copy::DeferredCopy;
 pub use crate::saving::Saved;
 
 use crate::{
@@ -41,6 +42,7 @@ pub fn amend_copy(job: &Job, removed: CopyRead) {
     if let Ok(store) = current_store()
         && let Some(copy) = removed.transpose()
     {
+        store.record_changed(job);
         store.amend(job, copy.map_err(|error| error.message));
     }
 }
@@ -63,9 +65,11 @@ pub trait CopyStore: Send + Sync {
     /// Stores copies whose removal is about to be sent, and returns the number of each. `now` is the server's time.
     fn save(&self, copies: &[JobCopy], order: ListOrder, now: i64) -> Vec<Result<i64, String>>;
 
-    /// Records that `job` has changed, and overwrites the copy that this change has saved of it. An error counts as a removed job
-    /// without a copy.
+    /// Overwrites the copy that this change has saved of `job`. An error counts as a removed job without a copy.
     fn amend(&self, job: &Job, copy: Result<JobCopy, String>);
+
+    /// Records that a removal has deleted a version of `job` that its last check had not seen.
+    fn record_changed(&self, job: &Job);
 
     fn record_unchecked(&self, job: &Job);
 

@@ -15,12 +15,20 @@ const UNCOMMITTED_BYTES_MAX: u64 = COPY_BYTES_MAX / 2;
 pub struct Saved {
     pub(crate) store: Option<Arc<dyn CopyStore>>,
     /// The index of a deleted job, with the number of its copy or the reason why it has none.
-    copies: Vec<(usize, Result<i64, Unsaved>)>,
+    pub(crate) copies: Vec<(usize, Result<i64, Unsaved>)>,
 }
 
 impl Saved {
     /// Records the outcome of each job, in the order in which the jobs were given.
     pub fn settle(self, outcomes: Result<&[Outcome], &Error>) {
+        let Some(store) = self.store.clone() else { return };
+        self.record_fates(outcomes);
+        let applied = outcomes.unwrap_or_default().iter().filter(|outcome| **outcome == Outcome::Applied);
+        store.record_progress(applied.count() as u64);
+    }
+
+    /// Works like [`Saved::settle`], but does not count the jobs as the change's progress.
+    pub(crate) fn record_fates(self, outcomes: Result<&[Outcome], &Error>) {
         let Some(store) = self.store else { return };
         let fate = |index: usize| match outcomes.map(|outcomes| outcomes.get(index)) {
             Ok(Some(Outcome::Applied)) => Fate::Removed,
@@ -28,8 +36,6 @@ impl Saved {
             Ok(Some(_)) | Err(_) => Fate::Kept,
         };
         store.settle(self.copies.into_iter().map(|(index, copy)| (copy, fate(index))).collect());
-        let applied = outcomes.unwrap_or_default().iter().filter(|outcome| **outcome == Outcome::Applied);
-        store.record_progress(applied.count() as u64);
     }
 
     /// Counts jobs that the same command has deleted without copies.

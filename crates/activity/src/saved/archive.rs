@@ -329,7 +329,6 @@ impl CopyStore for Archive {
     }
 
     fn amend(&self, job: &Job, copy: Result<JobCopy, String>) {
-        self.receipt.lock().changed_late.push(job.id.clone());
         let was_saving = !self.is_failing.load(Ordering::Relaxed);
         // A job that could not be saved is counted when its batch is settled.
         if self.store.is_off || !self.has_copy(job).unwrap_or(was_saving) {
@@ -340,6 +339,10 @@ impl CopyStore for Archive {
                 format!("Job {} changed just before its removal, and its copy is older. {cause}", quoted(&job.id));
             self.settle(vec![(Err(Unsaved::new(&job.id, cause)), Fate::Removed)]);
         }
+    }
+
+    fn record_changed(&self, job: &Job) {
+        self.receipt.lock().changed_late.push(job.id.clone());
     }
 
     fn record_unchecked(&self, job: &Job) {

@@ -4,8 +4,7 @@
 use super::features::Feature;
 use super::keys::owner_id;
 use super::sent_add::SentAdd;
-use super::{failed_ids, held_id, numbers, postgres, replace_by_id, take_key};
-use crate::connection::Command;
+use super::{deferred, failed_ids, held_id, keep_last, numbers, postgres, replace_by_id, take_key};
 use crate::push::push_result;
 use crate::{Client, Push, checked, parse};
 use onceover_backend::interrupt::cancelable;
@@ -20,8 +19,14 @@ pub async fn work_versions(client: &Client, jobs: &[Job]) -> Result<Vec<String>,
     let mut versions = Vec::new();
     for job in jobs {
         let Some(found) = client.find_record(json!({ "cmd": "GetJob" }), &job.id, false).await? else { continue };
-        versions.extend(parse::job(&found.record).as_ref().map(work_version));
-        versions.push(crate::copies::version(&found.record));
+        if job.links.has_deferred_add {
+            versions.extend(deferred::version(&found.record));
+        }
+        // Such a row stands only for the deferred add.
+        if job.state != JobState::Gone {
+            versions.extend(parse::job(&found.record).as_ref().map(work_version));
+            versions.push(crate::copies::version(&found.record));
+        }
     }
     Ok(versions)
 }
@@ -45,14 +50,12 @@ pub(super) async fn read_job(client: &Client, id: &str) -> Result<Option<Job>, E
 /// Releases the key of `owner`. Returns false if the job is gone, or a newer job has its ID.
 pub(super) async fn release_key_of(client: &Client, owner: &Job) -> Result<bool, Error> {
     let Some(id) = held_id::find(client, owner.id.as_str().into()).await? else { return Ok(false) };
-    let command = json!({ "cmd": "RemoveJobDeduplicationKey", "id": id });
     checked::retry(|| async {
         let current = read_job(client, &owner.id).await?;
         let checkpoint = client.connection().checkpoint();
-        if current.is_none_or(|job| job.added_at != owner.added_at) {
-            return Ok(false);
-        }
-        client.connection().execute_checked(checkpoint, Command::Tree(&command)).await??;
+        let Some(current) = current.filter(|job| job.added_at == owner.added_at) else { return Ok(false) };
+        let known = deferred::Known { exists: current.links.has_deferred_add, saved: None };
+        deferred::release(client, checkpoint, &id, known).await??;
         Ok(true)
     })
     .await
@@ -75,6 +78,12 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
             if cancelable(failed_ids::is_shared(client, &failed)).await? {
                 return Err(Error::invalid("jobId", held_id::SHARED_ID));
             }
+        }
+    }
+    if let Some(owner) = cancelable(deferred::read_owner(client, request)).await? {
+        keep_last::check_replace(request, &owner.record)?;
+        if !job.replace || keep_last::is_deferred(request, &owner.record) {
+            return keep_last::send(client, request, &owner).await;
         }
     }
     match job.key.as_deref().filter(|key| job.replace && !key.is_empty()) {
@@ -103,7 +112,9 @@ async fn send_unchanged(client: &Client, request: &AddRequest) -> Result<Option<
         Some(key) => cancelable(owner_id(client, &request.queue.name, key)).await?,
         None => None,
     };
-    let Some(sent) = SentAdd::send(client, request, &Push::from(request).encode()).await? else { return Ok(None) };
+    let Some(sent) = SentAdd::send(client, request, &Push::from(request).encode(), None).await? else {
+        return Ok(None);
+    };
     let Some(response) = push_result(sent.response.clone())? else { return Ok(None) };
     let id = numbers::to_text(&response["id"]).unwrap_or_default();
     let was_seen = owner.as_ref() == Some(&id);

@@ -22,6 +22,12 @@ pub enum Feature {
     FailedJobRemoval,
     /// `Clean` removes completed jobs in the order of their age, and passes over those that other jobs need.
     OrderedClean,
+    /// An add can have any duration, priority and number of attempts.
+    WideRanges,
+    /// `keepLastIfActive`.
+    DeferredAdds,
+    /// `reschedule`.
+    Reschedule,
 }
 
 /// The features that one server lacks.
@@ -55,6 +61,15 @@ impl MissingFeatures {
         }
         if version < (2, 9, 3) {
             missing.push(Feature::OrderedClean);
+        }
+        if version < (2, 9, 11) {
+            missing.push(Feature::WideRanges);
+        }
+        if version < (2, 9, 29) {
+            missing.push(Feature::DeferredAdds);
+        }
+        if version < (2, 10, 0) {
+            missing.push(Feature::Reschedule);
         }
         Ok(MissingFeatures(missing))
     }

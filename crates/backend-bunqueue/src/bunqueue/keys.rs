@@ -267,8 +267,11 @@ async fn held_key(client: &Client, owner: &Row, key: &str, now: i64) -> Result<O
 }
 
 /// Describes `key` as held by a job at time `now`. The TTL counts from the job's creation, since extensions are not reported.
-fn key_of_job(Row { job, dedup, has_custom_id, .. }: &Row, key: &str, now: i64) -> Key {
-    let expires_at = job.added_at.zip(dedup.ttl_ms).map(|(added_at, ttl)| added_at.saturating_add_unsigned(ttl));
+fn key_of_job(Row { job, dedup, has_custom_id, deferred_version, .. }: &Row, key: &str, now: i64) -> Key {
+    let has_deferred_add = deferred_version.is_some();
+    // Deferring an add removes the key's TTL.
+    let ttl = if has_deferred_add { None } else { dedup.ttl_ms };
+    let expires_at = job.added_at.zip(ttl).map(|(added_at, ttl)| added_at.saturating_add_unsigned(ttl));
     let owner = Owner {
         version: job.added_at.unwrap_or_default().to_string(),
         added_at: job.added_at,
@@ -281,6 +284,9 @@ fn key_of_job(Row { job, dedup, has_custom_id, .. }: &Row, key: &str, now: i64) 
     Key {
         ttl_ms: expires_at.map(|expires_at| u64::try_from(expires_at - now).unwrap_or(0)),
         is_ttl_minimum: expires_at.is_some_and(|expires_at| dedup.extend || expires_at < now),
+        has_deferred_add,
+        release_discards_deferred_add: has_deferred_add,
+        deferred_version: deferred_version.clone(),
         ..Key::new(job.queue.clone(), key, Some(owner), now)
     }
 }

@@ -1,6 +1,7 @@
 //! The limits that a bunqueue server applies to the fields of an add.
 
-use crate::Push;
+use super::features::Feature;
+use crate::{Client, Push};
 use onceover_backend::Error;
 use onceover_wire::json::to_json;
 
@@ -9,7 +10,7 @@ const DAY_MS: i64 = 86_400_000;
 const NAME_UNITS_MAX: usize = 256;
 const PAYLOAD_UNITS_MAX: usize = 10 * 1024 * 1024;
 
-pub fn check(Push { fields, data }: &Push) -> Result<(), Error> {
+pub fn check(client: &Client, Push { fields, data }: &Push) -> Result<(), Error> {
     let invalid = |field: &'static str, rule: &str| {
         Err(Error::invalid(field, format!("On a bunqueue server, `{field}` must {rule}.")))
     };
@@ -25,6 +26,8 @@ pub fn check(Push { fields, data }: &Push) -> Result<(), Error> {
     if data.as_deref().is_some_and(|data| to_json(data).encode_utf16().count() > PAYLOAD_UNITS_MAX) {
         return invalid("data", "be at most 10 MiB as JSON");
     }
+    // A newer server limits only the priority within a group.
+    let is_limited = |field| client.lacks(Feature::WideRanges) || (field == "priority" && !fields["groupId"].is_null());
     let priorities = if fields["groupId"].is_null() { -1_000_000..=1_000_000 } else { 0..=2_097_151 };
     let ranges = [
         ("priority", &fields["priority"], priorities),
@@ -36,7 +39,7 @@ pub fn check(Push { fields, data }: &Push) -> Result<(), Error> {
         ("backoff.delay", &fields["backoff"]["delay"], 0..=DAY_MS),
     ];
     for (field, value, range) in ranges {
-        if value.as_f64().is_some_and(|value| !range.contains(&(value as i64))) {
+        if is_limited(field) && value.as_f64().is_some_and(|value| !range.contains(&(value as i64))) {
             return invalid(field, &format!("be between {} and {}", range.start(), range.end()));
         }
     }

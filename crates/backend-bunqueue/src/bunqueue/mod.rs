@@ -3,10 +3,12 @@
 
 pub mod add;
 pub mod background;
+pub mod deferred;
 pub mod failed_ids;
 pub mod features;
 mod former_owner;
 pub mod held_id;
+pub mod keep_last;
 pub mod keys;
 pub mod last_read;
 pub mod limits;

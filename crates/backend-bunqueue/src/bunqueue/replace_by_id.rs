@@ -3,7 +3,7 @@
 
 use super::add::{is_replaceable, may_delete, read_job, release_key_of};
 use super::sent_add::SentAdd;
-use super::{keys, last_read, numbers};
+use super::{keep_last, keys, last_read, numbers};
 use crate::push::push_result;
 use crate::{Client, Push, checked, parse};
 use onceover_backend::saved::LateCopy;
@@ -88,11 +88,13 @@ async fn remove(client: &Client, request: &AddRequest, owner: &Job) -> Result<bo
     let Some(current) = parse::job(&record).filter(|job| may_delete(request, job)) else {
         return Ok(false);
     };
+    keep_last::check_replace(request, &record)?;
     let checkpoint = client.connection().checkpoint();
     let cancel = json!({ "cmd": "Cancel", "id": record["id"] });
-    let Err(rejection) = last_read::remove(client, checkpoint, &current, &record, &cancel).await? else {
-        return Ok(true);
+    let Some(response) = last_read::remove(client, checkpoint, &current, &record, &cancel).await? else {
+        return Ok(false);
     };
+    let Err(rejection) = response else { return Ok(true) };
     // After a database error, the job may be gone all the same.
     if !rejection.is_not_cancelable() {
         let message = format!(
@@ -119,7 +121,7 @@ async fn add_plain(client: &Client, request: &AddRequest) -> Result<PlainAdd, Er
         None => client.now().await?,
     };
     push.fields["timestamp"] = timestamp.into();
-    let Some(sent) = SentAdd::send(client, request, &push.encode()).await? else { return Ok(PlainAdd::IdTaken) };
+    let Some(sent) = SentAdd::send(client, request, &push.encode(), None).await? else { return Ok(PlainAdd::IdTaken) };
     let id = numbers::to_text(&push_result(sent.response.clone())?.unwrap_or_default()["id"]).unwrap_or_default();
     let late = sent.into_late_copy().await.map(Box::new);
     let unconfirmed = |_| Error::unconfirmed(&client.connection().endpoint());

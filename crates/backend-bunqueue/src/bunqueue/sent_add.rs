@@ -19,6 +19,8 @@ pub struct SentAdd<'a> {
     pub now: i64,
     /// The failed job that had the add's ID when the add arrived.
     failed: Option<PackedRecord>,
+    /// The record of the key's owner when the add arrived, if that was requested and could be read.
+    pub owner: Option<PackedRecord>,
 }
 
 impl<'a> SentAdd<'a> {
@@ -28,6 +30,7 @@ impl<'a> SentAdd<'a> {
         client: &'a Client,
         request: &'a AddRequest,
         command: &[u8],
+        owner_id: Option<&Value>,
     ) -> Result<Option<SentAdd<'a>>, Error> {
         let id = request.job.id.as_deref().filter(|id| !id.is_empty());
         let sent_id = id.map(|_| Push::from(request).fields["jobId"].take());
@@ -40,8 +43,12 @@ impl<'a> SentAdd<'a> {
             {
                 return Ok(None);
             }
-            let (response, records) = last_read::execute(client, checkpoint, command, sent_id.as_ref()).await?;
-            Ok(Some(SentAdd { client, request, response, now, failed: records.into_iter().rfind(has_failed) }))
+            let ids: Vec<&Value> = sent_id.iter().chain(owner_id).collect();
+            let (response, records) = last_read::execute(client, checkpoint, command, &ids).await?;
+            let (mut owners, others): (Vec<_>, Vec<_>) =
+                records.into_iter().partition(|found| Some(&found.record["id"]) == owner_id);
+            let failed = others.into_iter().rfind(has_failed);
+            Ok(Some(SentAdd { client, request, response, now, failed, owner: owners.pop() }))
         })
         .await
     }
@@ -94,7 +101,7 @@ impl<'a> SentAdd<'a> {
 }
 
 /// Returns whether a job's name or payload is known to differ from that of an add.
-fn has_other_work(push: &Push, record: &Value) -> bool {
+pub fn has_other_work(push: &Push, record: &Value) -> bool {
     let has_other_data =
         || push.data.as_deref().is_some_and(|data| !is_same_value(&to_json_value(data), &record["data"]));
     match (push.fields["name"].as_str(), record["name"].as_str()) {
@@ -120,6 +127,5 @@ fn is_same_value(sent: &Value, stored: &Value) -> bool {
 }
 
 fn has_failed(found: &PackedRecord) -> bool {
-    let last_step = found.record["timeline"].as_array().and_then(|steps| steps.last());
-    found.record["state"] == "failed" || last_step.is_some_and(|step| step["state"] == "failed")
+    found.record["state"] == "failed" || parse::last_state(&found.record) == "failed"
 }

@@ -103,7 +103,7 @@ impl Transfer<'_> {
     /// `expected` held the key at the last check.
     async fn send_batch(&mut self, expected: Option<String>) -> Result<Batch, Error> {
         let placeholder = format!("{PLACEHOLDER}-{}", random_uuid()?);
-        let sent = SentAdd::send(self.client, self.request, &self.encode(&placeholder)).await;
+        let sent = SentAdd::send(self.client, self.request, &self.encode(&placeholder), None).await;
         let sent = sent.inspect_err(|error| {
             if error.kind == ErrorKind::Unconfirmed {
                 self.touched = expected.clone().or(self.touched.take());

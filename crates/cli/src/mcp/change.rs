@@ -15,7 +15,7 @@ use onceover_activity::{Change, Verb};
 use onceover_args::saved::SavedOptions;
 use onceover_backend::saved::CopyStore;
 use onceover_backend::{Content, Job, JobChange, QueueName, Selection};
-use onceover_connect::{NamedQueue, ServerUrl};
+use onceover_connect::NamedQueue;
 use onceover_views::text::visible;
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::model::JsonObject;
@@ -74,7 +74,7 @@ impl McpServer {
         annotations(destructive_hint = true)
     )]
     async fn release_key(&self, Parameters(args): Parameters<ReleaseArgs>) -> Response {
-        self.in_queue(&args.queue, |named| release(&self.address, named, &args)).await
+        self.in_queue(&args.queue, |named| release(self, named, &args)).await
     }
 
     #[tool(
@@ -137,21 +137,23 @@ impl McpServer {
     }
 }
 
-async fn release(address: &ServerUrl, named: NamedQueue, args: &ReleaseArgs) -> Response {
+async fn release(server: &McpServer, named: NamedQueue, args: &ReleaseArgs) -> Response {
     let state = args.guard.state()?;
-    let mut key = keys::find(&named.backend, address, &named.queue, &args.key, Some(&args.owner))
+    let mut key = keys::find(&named.backend, &server.address, &named.queue, &args.key, Some(&args.owner))
         .await
         .and_then(|key| keys::require_state(key, state))
         .map_err(error_message)?;
     let (queue, owner) =
         (key.queue.to_string(), key.owner.as_ref().map(|owner| (owner.id.clone(), owner.state, owner.added_at)));
-    let summary = format!(
+    let mut summary = format!(
         "Key {} in {} would be released. {}",
         visible(&key.key),
         visible(&queue),
         keys::preview(&key, DeferredAdd::Keep)
     );
     keys::check_release(&named.backend, std::slice::from_ref(&key)).await.map_err(error_message)?;
+    let previewed = keys::plan_release(&named.backend, std::slice::from_ref(&key), DeferredAdd::Keep);
+    summary.extend(forecast(&named.backend, &previewed).await.map(|copies| format!("\n{}", copies.text)));
     let target = (queue, &args.key, owner, key.has_deferred_add);
     if let Some(response) = args.guard.intercept_release(&summary, &target, &mut key) {
         return response;
@@ -161,8 +163,10 @@ async fn release(address: &ServerUrl, named: NamedQueue, args: &ReleaseArgs) -> 
         warnings.push(keys::preview(&key, DeferredAdd::Keep));
     }
     let plan = keys::plan_release(&named.backend, std::slice::from_ref(&key), DeferredAdd::Keep);
-    keys::release(&named.backend, plan).await.into_result("key").map_err(error_message)?;
-    Ok(with_warnings("Released.", &warnings) + &replay_offer(&named, &key.queue, &[&key.key], &args.owner).await)
+    let report = keys::release(&named.backend, plan).await;
+    report.into_result("key").map_err(|error| server.with_receipt(error_message(error)))?;
+    let response = server.with_receipt(with_warnings("Released.", &warnings));
+    Ok(response + &replay_offer(&named, &key.queue, &[&key.key], &args.owner).await)
 }
 
 /// Names the call that replays the newest add that `owner` had made a duplicate, if there is one.

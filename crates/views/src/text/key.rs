@@ -223,7 +223,7 @@ pub fn release_by_label(
     };
     let consequence = release_effect(&label(&owner.id), &text, owner.state, worker, key.ttl_ms.map(millis));
     let consequence = if key.has_blocking_job_id() { consequence + &job_id_remains(&owner.id) } else { consequence };
-    match (key.has_deferred_add, discard_deferred) {
+    match (key.has_deferred_add, discard_deferred || key.release_discards_deferred_add) {
         (false, _) => consequence,
         (true, true) => format!("{consequence} The deferred add will be discarded."),
         (true, false) if owner.state.is_unfinished() => consequence + DEFERRED_ADD_REMAINS,

@@ -262,7 +262,7 @@ fn other_strategies(key: &Key, owner: &Owner, system: System) -> Option<String> 
         ("replace", Feature::Replace, Dedup { replace: true, ..plain }),
         ("extend", Feature::Replace, Dedup { extend: true, ttl_ms: Some(1), ..plain }),
     ];
-    // bunqueue's clients do not send this option.
+    // Only newer bunqueue clients send this option.
     if system == System::BullMq {
         strategies.push(("keepLastIfActive", Feature::KeepLast, Dedup { keep_last: true, ..plain }));
     }

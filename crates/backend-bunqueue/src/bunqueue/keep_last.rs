@@ -1,0 +1,83 @@
+//! Sends an add with `keepLastIfActive` whose key is held. If the owner is active, the server defers the add, and overwrites any other
+//! deferred add.
+
+use super::deferred;
+use super::numbers;
+use super::sent_add::{SentAdd, has_other_work};
+use crate::packed::PackedRecord;
+use crate::push::push_result;
+use crate::{Client, Push, parse};
+use onceover_backend::saved::DeferredCopy;
+use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind, Outcome};
+use serde_json::Value;
+
+const REPLACE_NOT_SENT: &str = "The key's owner was active, so `replace` was not needed and was not sent.";
+
+/// Fails if an add with `replace` would delete the deferred add of the key's owner. Such an add takes several steps, and could lose the
+/// deferred add between any two of them.
+pub fn check_replace(request: &AddRequest, owner: &Value) -> Result<(), Error> {
+    if !request.job.replace || is_deferred(request, owner) || deferred::version(owner).is_none() {
+        return Ok(());
+    }
+    let message = format!(
+        "The add has `replace`, which would delete the deferred add of job `{}`. First release the key or remove that job, which saves \
+         a copy of the deferred add.",
+        numbers::to_text(&owner["id"]).unwrap_or_default()
+    );
+    Err(Error::new(ErrorKind::InvalidInput, message))
+}
+
+/// Returns whether the server would defer an add whose key's owner has this record.
+pub fn is_deferred(request: &AddRequest, owner: &Value) -> bool {
+    request.job.keep_last && owner["state"] == "active"
+}
+
+/// Returns `None` if the add may not overwrite the deferred add of `owner`.
+pub async fn send(client: &Client, request: &AddRequest, owner: &PackedRecord) -> Result<Option<AddResult>, Error> {
+    let saved = if is_deferred(request, &owner.record) { deferred::version(&owner.record) } else { None };
+    if let Some(version) = &saved
+        && request.may_delete.as_ref().is_some_and(|versions| !versions.contains(version))
+    {
+        return Ok(None);
+    }
+    let mut push = Push::from(request);
+    if request.job.replace {
+        // If the owner returned to its queue meanwhile, the option would delete it.
+        push.fields["dedup"]["replace"] = false.into();
+    }
+    let owner_id = &owner.record["id"];
+    let Some(mut sent) = SentAdd::send(client, request, &push.encode(), Some(owner_id)).await? else { return Ok(None) };
+    let Some(response) = push_result(sent.response.clone())? else { return Ok(None) };
+    let id = numbers::to_text(&response["id"]).unwrap_or_default();
+    let was_seen = numbers::to_text(owner_id).as_ref() == Some(&id);
+    let mut copy = DeferredCopy::new(saved.clone(), sent.now);
+    let last_read = sent.owner.take();
+    let mut added = sent.into_result(id, was_seen).await;
+    if request.job.replace {
+        added.notes.push(REPLACE_NOT_SENT.to_owned());
+    }
+    let before = last_read.as_ref().unwrap_or(owner);
+    if was_seen && parse::last_state(&before.record) == "active" {
+        // On PostgreSQL, the read can run after the add.
+        let has_other_add = before.record[deferred::FIELD].is_object() && !is_stored_in(&push, &before.record);
+        if has_other_add {
+            deferred::update_copy(&mut copy, before);
+        }
+        copy.settle(Ok(Outcome::Applied));
+        let has_overwritten = has_other_add || saved.is_some();
+        added.decision = if has_overwritten { Decision::DeferredUpdated } else { Decision::Deferred };
+    } else if added.decision != Decision::Created
+        // The add has been applied, so a failed read must not become its result.
+        && let Ok(Some(after)) = client.record(&added.job).await
+        && deferred::version(&after) != deferred::version(&owner.record)
+        && is_stored_in(&push, &after)
+    {
+        added.decision = Decision::Deferred;
+    }
+    Ok(Some(added))
+}
+
+/// Returns whether the deferred add in a job's record has the name and payload of `push`.
+fn is_stored_in(push: &Push, record: &Value) -> bool {
+    record[deferred::FIELD].is_object() && !has_other_work(push, &record[deferred::FIELD])
+}
