@@ -51,6 +51,8 @@ class Imitation:
             options = {name: value for name, value in command.items() if name not in ("cmd", "queue", "reqId", "jobId")}
             self.fields[owner][DEFERRED] = options | {"customId": command.get("jobId")}
             return {"ok": True, "id": owner}
+        if owner and command.get("dedup", {}).get("reschedule"):
+            forward({"cmd": "ChangeDelay", "id": owner, "delay": command.get("delay", 0)})
         fields = self.new_fields(command)
         response = forward({name: value for name, value in command.items() if name not in fields and value is not None})
         if response["ok"] and response["id"] != owner:

@@ -202,6 +202,6 @@ def test_the_result_names_a_job_whose_last_read_failed(t, response):
 
     sent = []
     last_read = None
-    assert "could not read" not in run_through(t, hook, ["remove", reuse_id(t, "delayed")], code=0).stderr
+    assert "cannot tell whether" not in run_through(t, hook, ["remove", reuse_id(t, "delayed")], code=0).stderr
     last_read = len(sent) + sent.index("Cancel")
-    contains(run_through(t, hook, ["remove", reuse_id(t, "delayed")], code=0).stderr, "could not read job `same`")
+    contains(run_through(t, hook, ["remove", reuse_id(t, "delayed")], code=0).stderr, "cannot tell whether another client changed job `same`")

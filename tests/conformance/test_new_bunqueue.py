@@ -34,15 +34,15 @@ def deferred_value(t, owner):
 def test_a_release_saves_the_deferred_add_that_it_deletes(t):
     owner = start_owner(t)
     data = {"v": "deferred", "bytes": b"\x00\xff"}
-    t.server.push(data, uniqueKey="k", dedup={"keepLastIfActive": True}, jobId="next", tags=["eu"], weight=3)
-    contains(run(*in_queue(t, "why", "k"), code=None).stdout, "deferred add will be discarded")
+    t.server.push(data, uniqueKey="k", dedup={"keepLastIfActive": True}, jobId="next", tags=["eu"], weight=3, delay=HOUR)
+    contains(run(*in_queue(t, "why", "k"), code=None).stdout, "deferred add will be discarded", "It deletes the deferred add")
     output = run(*in_queue(t, "release", "k", "--yes")).stderr
     contains(output, "The deferred add will be discarded", "A copy")
     t.server.complete("q", owner)
     assert (t.server.state("q", "next"), saved(t)) == (None, {"deferred:k": "deferred"})
     undo(output)
     record = t.server.record("next")
-    assert [record[name] for name in ("data", "name", "uniqueKey", "tags", "weight")] == [data, "sync", "k", ["eu"], 3]
+    assert [record[name] for name in ("data", "name", "uniqueKey", "tags", "weight", "state")] == [data, "sync", "k", ["eu"], 3, "delayed"]
 
 
 def test_the_ui_and_mcp_save_it_too(t):
@@ -134,15 +134,37 @@ def test_a_replay_is_deferred_and_saves_the_add_that_it_overwrites(t, replace):
     assert t.server.data("q", t.server.take("q")) == {"v": "second"}
 
 
-def test_replace_does_not_delete_a_deferred_add(t):
+@pytest.mark.parametrize("options", [["--replace"], ["--extend", "--ttl", "1s"]], ids=["replace", "extend"])
+def test_an_add_that_would_lose_a_deferred_add_is_refused(t, options):
     owner = start_owner(t)
     add(t, "deferred")
-    replace = in_queue(t, "add", "--key", "k", "--replace", "--data", '{"v": "new"}', "--yes")
-    contains(run(*replace, code=1).stderr, "release the key")
+    command = in_queue(t, "add", "--key", "k", *options, "--data", '{"v": "new"}', "--yes")
+    contains(run(*command, code=1).stderr, "release the key")
     assert (deferred_value(t, owner), saved(t)) == ("deferred", {})
     run(*in_queue(t, "release", "k", "--yes"))
-    [added] = rows(*replace)
+    [added] = rows(*command)
     assert (t.server.take("q"), saved(t)) == (added["job"], {"deferred:k": "deferred"})
+
+
+def test_a_replay_does_not_reschedule_another_job(t):
+    options = {"uniqueKey": "k", "dedup": {"reschedule": True}}
+    first = t.server.push({}, **options)
+    t.server.complete("q", t.server.take("q"))
+    owner = t.server.push({}, delay=HOUR, **options)
+    due = t.server.record(owner)["runAt"]
+    contains(run(*in_queue(t, "replay", first, "--yes"), code=None).stderr, "will be deduplicated.")
+    assert t.server.record(owner)["runAt"] == due
+
+
+def test_an_undo_warns_about_the_former_owner_and_a_newer_job(t):
+    start_owner(t)
+    add(t, "deferred")
+    run(*in_queue(t, "release", "k", "--yes"))
+    preview = in_queue(t, "replay", "--removed", "deferred:k")
+    output = run(*preview, code=1).stderr
+    assert ("no longer waits" in output, "run twice" in output, "A newer add" in output) == (True, False, False)
+    start_owner(t)
+    contains(run(*preview, code=1).stderr, "A newer add is pending")
 
 
 def test_jobs_come_back_with_the_newer_options(t):

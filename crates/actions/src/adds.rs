@@ -150,6 +150,8 @@ pub struct Warnings {
     pub redundant: Option<String>,
     /// Set if the new job would run beside an unfinished one that has its key without holding it.
     pub twin: Option<String>,
+    /// The ID of that job, if the search has found it.
+    pub twin_id: Option<String>,
     /// Set if the search for such a job was incomplete. For a replay, that is reported in `twin`.
     pub note: Option<String>,
 }
@@ -179,14 +181,25 @@ impl Warnings {
             if plan.has_new_payload { StatusReport::default() } else { original_status(backend, plan).await? };
         let older = if is_replay { older_warning(backend, plan, &status).await } else { None };
         let redundant = redundant_replay_note(&status).filter(|_| decision.outcome() == Outcome::Created);
-        let mut warnings =
-            Warnings { losses, rounding: rounding_warning(backend, plan), older, redundant, twin: None, note: None };
+        let mut warnings = Warnings {
+            losses,
+            rounding: rounding_warning(backend, plan),
+            older,
+            redundant,
+            twin: None,
+            twin_id: None,
+            note: None,
+        };
         let is_beside_owner = matches!(decision, DecisionCode::Replaced | DecisionCode::Moved);
         if let Some(key) = &add.key
             && decision.outcome() == Outcome::Created
             && !is_beside_owner
         {
-            match backend.find_twin(&plan.request.queue, key, !is_replay).await? {
+            let twin = backend.find_twin(&plan.request.queue, key, !is_replay).await?;
+            if let Some(Consequence::RunsTwice { other_job, .. }) = &twin {
+                warnings.twin_id = Some(other_job.clone());
+            }
+            match twin {
                 Some(Consequence::MayRunTwice { reason, .. }) if !is_replay => {
                     warnings.note = Some(format!("Older jobs with this key were not ruled out. {reason}"));
                 }

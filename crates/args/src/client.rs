@@ -240,7 +240,7 @@ pub(crate) enum ClientCommand {
         /// Release the key only if its owner is in this state, such as failed or gone
         #[arg(long)]
         state: Option<String>,
-        /// Also remove the key's deferred add in BullMQ
+        /// Also remove the key's deferred add in BullMQ. A bunqueue server always removes it
         #[arg(long, visible_alias = "drop-kept")]
         drop_deferred: bool,
     },

@@ -334,11 +334,9 @@ impl Writer for BrokerBackend {
         if self.client.kind() == ServerKind::Bunqueue {
             bunqueue::keys::match_held_type(&self.client, &mut request).await?;
             bunqueue::held_id::match_held_type(&self.client, &mut request).await?;
-            let has_reschedule = Push::from(&request).fields["dedup"]["reschedule"] == true;
             let mut prepared = PreparedAdd::from(request);
-            // An older server ignores these options.
+            // An older server ignores this option.
             prepared.key.dedup.keep_last &= !self.client.lacks(Feature::DeferredAdds);
-            prepared.key.dedup.reschedule = has_reschedule && !self.client.lacks(Feature::Reschedule);
             return Ok(prepared);
         }
         let push = Push::from(&request);

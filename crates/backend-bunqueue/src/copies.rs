@@ -61,8 +61,10 @@ impl Push {
         let mut fields: serde_json::Map<String, Value> = serde_json::from_str(&copy.options).unwrap_or_default();
         fields.retain(|name, _| !TIE_FIELDS.contains(&name.as_str()) && name != "delay" && name != "timestamp");
         if let Some(due_at) = copy.job.runs_at.filter(|due_at| *due_at > now) {
-            // The delay counts from the timestamp, so the time that the add takes does not matter.
-            fields.insert("timestamp".to_owned(), now.into());
+            // The delay counts from the timestamp, so the time that the add takes does not matter. A deferred add may have to wait again.
+            if !copy.is_deferred_add {
+                fields.insert("timestamp".to_owned(), now.into());
+            }
             fields.insert("delay".to_owned(), (due_at - now).into());
         }
         Push { fields: fields.into(), data: copy.packed.clone() }.into_original().request

@@ -17,11 +17,8 @@ impl Client {
         match self.kind() {
             ServerKind::Bunqueue => {
                 limits::check(self, &push)?;
-                if is_duplicate
-                    && request.job.replace
-                    && let Some(owner) = deferred::read_owner(self, request).await?
-                {
-                    keep_last::check_replace(request, &owner.record)?;
+                if is_duplicate && let Some(owner) = deferred::read_owner(self, request).await? {
+                    keep_last::check_options(request, &owner.record)?;
                 }
                 self.check_features(request.job.id.as_deref(), &push.fields).await
             }

@@ -24,8 +24,6 @@ pub struct Prediction {
     pub is_key_unknown: bool,
     /// Whether the add would replace the key's owner if it had `replace`.
     pub can_replace: bool,
-    /// Whether `reschedule` would restart the delay of the key's owner.
-    pub is_rescheduling: bool,
     pub losses: Vec<Loss>,
     /// Whether the add would delete a job that has [`Consequence::UncheckedDependents`].
     pub has_unchecked_dependents: bool,
@@ -63,8 +61,6 @@ pub fn decide_duplicate(system: System, add: &AddKey, owner: KeyOwner) -> Decisi
         DedupDecision::Admit | DedupDecision::TransferFromFinished => DecisionCode::Created,
         DedupDecision::ReturnOwner => DecisionCode::ExistingKey,
         DedupDecision::ExtendOwner { .. } => DecisionCode::Extended,
-        // bunqueue checks `reschedule` before `extend`.
-        DedupDecision::RejectAndExtend { .. } if add.dedup.reschedule => DecisionCode::ExistingKey,
         // A rule never causes an error.
         DedupDecision::RejectAndExtend { .. } if add.is_from_rule => DecisionCode::Extended,
         DedupDecision::RejectDependents if add.is_from_rule => DecisionCode::CreatedTwin,
@@ -121,9 +117,6 @@ impl Prediction {
         self.decision = decide_duplicate(system, &self.add, owner);
         self.can_replace =
             !self.add.is_from_rule && decide_duplicate(system, &replacing, owner) == DecisionCode::Replaced;
-        let is_ready = matches!(owner.state, JobState::Waiting | JobState::Prioritized);
-        let can_be_rescheduled = owner.state == JobState::Delayed || (is_ready && system == System::Bunqueue);
-        self.is_rescheduling = dedup.reschedule && !dedup.replace && can_be_rescheduled;
         let owner_id = held.owner.as_ref().map(|owner| owner.id.clone()).unwrap_or_default();
         let clears_ttl =
             system == System::BullMq && dedup.keep_last && dedup.extend && dedup.ttl_ms.is_some() && !dedup.replace;

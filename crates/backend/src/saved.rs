@@ -9,6 +9,7 @@ use crate::{
     QueueSystem, Result, SourceJob, format_bytes,
 };
 use onceover_engine::model::job_spec::Payload;
+use std::borrow::Cow;
 use std::sync::Arc;
 
 /// The largest payload that is saved. One [read](crate::Writer::read_copies) also ends once it has this many bytes.
@@ -347,9 +348,20 @@ impl Guarded {
         self.read(self.backend.read_copies(jobs)).await
     }
 
-    /// Returns the add of a copy, without its ties to other jobs. It keeps the job's due time. `now` is the server's time.
+    /// Returns the add of a copy, without its ties to other jobs. It keeps the job's due time, and a deferred add's delay starts
+    /// at `now`, which is the server's time.
     pub fn request_of_copy(&self, copy: &JobCopy, now: i64) -> Result<AddRequest> {
-        let request = self.backend.request_of_copy(copy, now)?;
-        Ok(AddRequest { queue: self.queue_of_copy(&copy.job.queue), source_job: SourceJob::of(&copy.job), ..request })
+        let mut copy = Cow::Borrowed(copy);
+        let mut source_job = SourceJob::of(&copy.job);
+        if copy.is_deferred_add {
+            let options: serde_json::Value = copy.options.parse().unwrap_or_default();
+            if let Some(delay) = options["delay"].as_f64().filter(|delay| *delay > 0.0) {
+                copy.to_mut().job.runs_at = Some(now.saturating_add(delay as i64));
+            }
+            // The add's own time is not recorded, but it came before its removal.
+            source_job = copy.job.removed_at.map(|added_at| SourceJob { id: copy.job.id.clone(), added_at });
+        }
+        let request = self.backend.request_of_copy(&copy, now)?;
+        Ok(AddRequest { queue: self.queue_of_copy(&copy.job.queue), source_job, ..request })
     }
 }

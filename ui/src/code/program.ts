@@ -34,7 +34,7 @@ export function programFor(target: CodeTarget, language: Language, add: NewAdd):
 /** Writes a `PUSH` for bunqueue, which reads the key from `uniqueKey` and silently ignores Onceover's own options. */
 function bunqueueCommand(add: NewAdd): string {
   if (add.dedupHash || add.keepLastIfActive) {
-    throw new Error(`bunqueue has no ${add.dedupHash ? 'hash' : 'keepLastIfActive'} option.`);
+    throw new Error(add.dedupHash ? 'bunqueue has no hash option.' : 'bunqueue 2.9.5 has no keepLastIfActive option.');
   }
   if (add.dataText?.trim()) parseLiteral(add.dataText);
   return commandText({ ...add, dedupId: null }, { uniqueKey: add.dedupId || undefined });

@@ -340,7 +340,16 @@ impl BringBack {
         self.prediction.get_or_insert_with(|| predicted_sentences(&plan.prediction));
         // The search for a twin reads the queue, so only the first job gets one.
         if self.steps.is_empty() || !plan.prediction.losses.is_empty() {
-            let mut warnings = Warnings::read(backend, plan, true).await?.all();
+            let mut found = Warnings::read(backend, plan, true).await?;
+            if saved.copy.is_deferred_add && plan.prediction.held.is_none() {
+                // bunqueue can erase a released key from its job, so the search can miss that job.
+                let may_have_owner =
+                    backend.system() == System::Bunqueue && !self.superseded.values().any(|is_deferred| *is_deferred);
+                if found.twin_id.is_some() || (may_have_owner && found.twin.is_none()) {
+                    found.twin = Some(text::no_longer_deferred(found.twin_id.as_deref()));
+                }
+            }
+            let mut warnings = found.all();
             // Every job is checked for these, even one that needs no plan.
             warnings.retain(|warning| warning != adds::EXPIRES_WHILE_DELAYED && warning != adds::NUMERIC_ID);
             if !warnings.is_empty() {

@@ -40,6 +40,13 @@ fn drop_unsupported_options(copy: &mut JobCopy) -> Vec<String> {
         let value = options.get_mut(parent).and_then(Value::as_object_mut).and_then(|inner| inner.remove(name));
         dropped.extend(value.map(|_| format!("`{name}`")));
     }
+    if let Some(kind) = options.get_mut("backoff").and_then(|backoff| backoff.get_mut("type"))
+        && kind != "fixed"
+        && kind != "exponential"
+    {
+        *kind = "exponential".into();
+        dropped.push("a custom `backoff` type".to_owned());
+    }
     copy.options = Value::Object(options).to_string();
     dropped
 }
@@ -56,6 +63,7 @@ impl LocalReplay {
         Box::pin(async move {
             copy.job.queue = local_queue(&copy.job.queue);
             let dropped = drop_unsupported_options(&mut copy);
+            copy.is_deferred_add = false;
             copy.job.runs_at = None;
             copy.job.added_at = None;
             let request = local.request_of_copy(&copy, local.now().await?)?;

@@ -70,8 +70,9 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
     let saved = copies.get(step.number)?.filter(|saved| saved.change == step.change);
     let saved = saved.ok_or_else(|| refused("A copy was erased after the preview."))?;
     let backend = copies.backend(&saved.copy.job.queue)?;
-    // A request for Redis has the due time itself.
-    let needs_delay = saved.copy.job.runs_at.is_some() && !backend.system().is_on_redis();
+    // A request for Redis has the due time itself, which a deferred add does not have yet.
+    let needs_delay =
+        saved.copy.is_deferred_add || (saved.copy.job.runs_at.is_some() && !backend.system().is_on_redis());
     let now = if needs_delay { backend.prepare_step(backend.now()).await? } else { 0 };
     let request = linked(backend.request_of_copy(&saved.copy, now)?, step.seq);
     // The preview does not check every add, and one that is invalid must not block the others.

@@ -60,7 +60,7 @@ pub fn receipt_warning(receipt: &Receipt) -> Option<String> {
     }
     if !receipt.unchecked.is_empty() && receipt.saved > 0 {
         sentences.push(format!(
-            "Onceover could not read {} again during the removal. If another client made a change at that moment, the copy lacks it.",
+            "Onceover cannot tell whether another client changed {} at the moment of its removal. If so, the copy lacks that change.",
             named_jobs(&receipt.unchecked)
         ));
     }
@@ -173,4 +173,17 @@ pub fn released_keys(entry: &Entry) -> Option<String> {
     let shown = entry.released.iter().take(SHOWN_KEYS_MAX).map(|key| key.describe(|ttl| duration(millis(ttl))));
     let more = entry.released.len().saturating_sub(SHOWN_KEYS_MAX) as u64;
     joined(shown.chain((more > 0).then(|| format!("The entry's JSON has {} more.", count(more)))))
+}
+
+/// Warns that a deferred add comes back as a job beside `owner`, or beside a former owner that could not be found.
+pub fn no_longer_deferred(owner: Option<&str>) -> String {
+    let fact = match owner {
+        Some(id) => {
+            format!("The add no longer waits for job {}, which has the same key and has not finished.", code(id))
+        }
+        None => "The add no longer waits for the job that held its key, which may not have finished.".to_owned(),
+    };
+    format!(
+        "{fact} To keep the two from overlapping or running in the wrong order, bring the add back after that job has finished."
+    )
 }

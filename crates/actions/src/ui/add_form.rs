@@ -34,7 +34,8 @@ pub fn add_options(system: System) -> Vec<String> {
             let all = json!(NewAdd::default()).as_object().cloned().unwrap_or_default();
             return all.into_iter().map(|(name, _)| name).filter(|name| name != "reschedule").collect();
         }
-        System::Bunqueue => &["keepLastIfActive", "reschedule"],
+        // The preview refuses `keepLastIfActive` if the server's version lacks it.
+        System::Bunqueue => &["reschedule"],
         System::Bull => &["extend", "replace", "keepLastIfActive", "reschedule"],
     };
     ADD_OPTIONS.into_iter().filter(|option| !lacking.contains(option)).map(str::to_owned).collect()

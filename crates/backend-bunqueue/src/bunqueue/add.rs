@@ -62,6 +62,8 @@ pub(super) async fn release_key_of(client: &Client, owner: &Job) -> Result<bool,
 }
 
 pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddResult>, Error> {
+    let changed = cancelable(without_reschedule(client, request)).await?;
+    let request = changed.as_ref().unwrap_or(request);
     let job = &request.job;
     if let Some(id) = &job.id
         && cancelable(read_job(client, id)).await?.is_some()
@@ -81,8 +83,8 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
         }
     }
     if let Some(owner) = cancelable(deferred::read_owner(client, request)).await? {
-        keep_last::check_replace(request, &owner.record)?;
-        if !job.replace || keep_last::is_deferred(request, &owner.record) {
+        keep_last::check_options(request, &owner.record)?;
+        if job.keep_last && (!job.replace || keep_last::is_deferred(request, &owner.record)) {
             return keep_last::send(client, request, &owner).await;
         }
     }
@@ -92,6 +94,18 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
         Some(_) if postgres::is_in_use(client).await? => replace_by_id::send(client, request).await,
         Some(key) => take_key::send(client, request, key).await,
     }
+}
+
+/// Removes `reschedule` if the add would apply its delay to the key's owner. A replay's delay is only a guess then, because a record has
+/// just the due time, which that option overwrites.
+async fn without_reschedule(client: &Client, request: &AddRequest) -> Result<Option<AddRequest>, Error> {
+    let Some(key) = &request.job.key else { return Ok(None) };
+    let mut fields = Push::from(request).fields;
+    if fields["dedup"]["reschedule"] != true || owner_id(client, &request.queue.name, key).await?.is_none() {
+        return Ok(None);
+    }
+    fields["dedup"]["reschedule"] = false.into();
+    Ok(Some(AddRequest { options: Some(fields.to_string()), ..request.clone() }))
 }
 
 async fn send_without_replace(client: &Client, request: &AddRequest) -> Result<Option<AddResult>, Error> {

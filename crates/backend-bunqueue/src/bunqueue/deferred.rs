@@ -111,7 +111,7 @@ pub async fn release(client: &Client, since: Checkpoint, owner: &Value, known: K
 /// Reads the record of the job that holds an add's key, if the add could delete a deferred add or become one.
 pub async fn read_owner(client: &Client, request: &AddRequest) -> Result<Option<PackedRecord>, Error> {
     let Some(key) = &request.job.key else { return Ok(None) };
-    if !is_supported(client) || !(request.job.replace || request.job.keep_last) {
+    if !is_supported(client) || !(request.job.replace || request.job.extend || request.job.keep_last) {
         return Ok(None);
     }
     let owner = match keys::find(client, &request.queue.name, key, 0).await {

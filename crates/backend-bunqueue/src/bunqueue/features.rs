@@ -26,8 +26,6 @@ pub enum Feature {
     WideRanges,
     /// `keepLastIfActive`.
     DeferredAdds,
-    /// `reschedule`.
-    Reschedule,
 }
 
 /// The features that one server lacks.
@@ -67,9 +65,6 @@ impl MissingFeatures {
         }
         if version < (2, 9, 29) {
             missing.push(Feature::DeferredAdds);
-        }
-        if version < (2, 10, 0) {
-            missing.push(Feature::Reschedule);
         }
         Ok(MissingFeatures(missing))
     }

@@ -13,15 +13,22 @@ use serde_json::Value;
 
 const REPLACE_NOT_SENT: &str = "The key's owner was active, so `replace` was not needed and was not sent.";
 
-/// Fails if an add with `replace` would delete the deferred add of the key's owner. Such an add takes several steps, and could lose the
-/// deferred add between any two of them.
-pub fn check_replace(request: &AddRequest, owner: &Value) -> Result<(), Error> {
-    if !request.job.replace || is_deferred(request, owner) || deferred::version(owner).is_none() {
+/// Fails if `replace` or `extend` would make the server delete the deferred add of the key's owner. That can happen at any step of a
+/// replacement, or whenever an extended key expires, so Onceover could not save the right version.
+pub fn check_options(request: &AddRequest, owner: &Value) -> Result<(), Error> {
+    let job = &request.job;
+    if is_deferred(request, owner) || deferred::version(owner).is_none() {
         return Ok(());
     }
+    let effect = if job.replace {
+        "`replace` would delete it"
+    } else if job.extend && job.ttl_ms > Some(0) && !job.keep_last {
+        "`extend` would give the key a TTL, whose expiry would delete it"
+    } else {
+        return Ok(());
+    };
     let message = format!(
-        "The add has `replace`, which would delete the deferred add of job `{}`. First release the key or remove that job, which saves \
-         a copy of the deferred add.",
+        "Job `{}` holds the key and has a deferred add, and {effect}. First release the key, which saves a copy of the deferred add.",
         numbers::to_text(&owner["id"]).unwrap_or_default()
     );
     Err(Error::new(ErrorKind::InvalidInput, message))

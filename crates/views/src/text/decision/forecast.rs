@@ -7,6 +7,9 @@ use onceover_engine::model::key::{DecisionCode, Outcome};
 /// Returns the decision as a sentence.
 pub fn predicted_headline(prediction: &Prediction) -> &'static str {
     let owner = prediction.held.as_ref().and_then(|key| key.owner.as_ref());
+    let dedup = prediction.add.dedup;
+    let is_rescheduling =
+        dedup.reschedule && !dedup.replace && owner.is_some_and(|owner| owner.state == JobState::Delayed);
     match prediction.decision {
         DecisionCode::Replaced => "This add will replace the job that holds the key.",
         DecisionCode::Moved => "This add will create a job and take over the key. Both jobs may run at the same time.",
@@ -14,7 +17,7 @@ pub fn predicted_headline(prediction: &Prediction) -> &'static str {
         DecisionCode::NextHeld | DecisionCode::NextUpdated => {
             "This add will be deferred until the job that holds the key finishes."
         }
-        DecisionCode::Extended if prediction.is_rescheduling => {
+        DecisionCode::Extended if is_rescheduling => {
             "This add will be deduplicated, and will reset the key's TTL and the delay of its job."
         }
         DecisionCode::Extended => "This add will be deduplicated, and will reset the key's TTL.",
@@ -22,7 +25,7 @@ pub fn predicted_headline(prediction: &Prediction) -> &'static str {
         DecisionCode::RejectedDependents => {
             "This add will be rejected, because other jobs depend on the job that it would replace."
         }
-        DecisionCode::ExistingKey if prediction.is_rescheduling => {
+        DecisionCode::ExistingKey if is_rescheduling => {
             "This add will be deduplicated, and will restart the delay of the job that holds the key."
         }
         DecisionCode::ExistingKey

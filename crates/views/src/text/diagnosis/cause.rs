@@ -281,7 +281,13 @@ fn other_strategies(key: &Key, owner: &Owner, system: System) -> Option<String> 
             _ => continue,
         };
         let condition = if decide(true) == decide(false) { "" } else { ", unless other jobs depend on it" };
-        sentences.push(format!("An add with `{option}` {result}{condition}.{}", versions::needs(system, feature)));
+        let loss = match option {
+            "replace" if key.release_discards_deferred_add => " It deletes the deferred add.",
+            "extend" if key.release_discards_deferred_add => " If its TTL expires first, the deferred add is deleted.",
+            _ => "",
+        };
+        sentences
+            .push(format!("An add with `{option}` {result}{condition}.{loss}{}", versions::needs(system, feature)));
     }
     (!sentences.is_empty()).then(|| sentences.join(" "))
 }
