@@ -65,7 +65,9 @@ def test_a_wait_between_the_check_and_the_command_repeats_the_check(t):
         return forward(command)
 
     def refuse_last_read(command, forward):
-        if next(numbers) != sent.index("RemoveJobDeduplicationKey") - 1:
+        before_release = sent[:sent.index("RemoveJobDeduplicationKey")]
+        # On newer servers, another read follows, in the same write as the release.
+        if next(numbers) != max(index for index, name in enumerate(before_release) if name == "Ping"):
             return forward(command)
         reuse_id(t, "delayed", key="k")
         return RATE_LIMITED

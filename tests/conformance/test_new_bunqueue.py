@@ -67,16 +67,17 @@ def test_a_release_without_a_deferred_add_saves_nothing(t):
 
 @pytest.mark.parametrize("had_one", [False, True])
 def test_an_add_that_is_deferred_at_any_step_of_a_release_is_not_lost(t, had_one, monkeypatch, tmp_path):
+    def add_at_step(command, forward):
+        sent.append(command["cmd"])
+        # The last read and the release share one write, which only a relay can split.
+        if len(sent) == step + 1 and RELEASE not in sent:
+            add(t, "late")
+        return forward(command)
+
+    sent = []
     step = 0
     while True:
-        def add_at_step(command, forward, step=step):
-            sent.append(command["cmd"])
-            # The last read and the release share one write, which only a relay can split.
-            if len(sent) == step + 1 and command["cmd"] != RELEASE and RELEASE not in sent:
-                add(t, "late")
-            return forward(command)
-
-        sent = []
+        sent.clear()
         monkeypatch.setenv("ONCEOVER_SAVED_JOBS", str(tmp_path / f"{step}.db"))
         owner = start_owner(t)
         if had_one:
@@ -144,6 +145,18 @@ def test_an_add_that_would_lose_a_deferred_add_is_refused(t, options):
     run(*in_queue(t, "release", "k", "--yes"))
     [added] = rows(*command)
     assert (t.server.take("q"), saved(t)) == (added["job"], {"deferred:k": "deferred"})
+
+
+def test_an_overwritten_add_stays_saved_if_the_timeline_of_its_owner_is_full(t):
+    def drop_latest_steps(command, forward):
+        response = forward(command)
+        del response.get("job", {"timeline": []})["timeline"][1:]
+        return response
+
+    owner = start_owner(t)
+    add(t, "deferred")
+    run_through(t, drop_latest_steps, ["replay", owner], code=0)
+    assert (deferred_value(t, owner), saved(t)) == ("owner", {"deferred:k": "deferred"})
 
 
 def test_a_replay_does_not_reschedule_another_job(t):

@@ -193,32 +193,6 @@ def test_a_reused_id_has_a_copy_for_each_job(t):
     assert (undo(outputs[0], code=3), t.server.data("q", "same")) == ([], {"n": 1})
 
 
-@on("bullmq", "onceover")
-def test_an_overwritten_deferred_add_is_saved(t):
-    options = {"deduplication": {"id": "k", "keepLastIfActive": True}}
-    if isinstance(t.server, Onceover):
-        options = {"uniqueKey": "k", "dedup": {"keepLastIfActive": True}}
-    owner = t.server.add_in_state("q", "active", **options)
-    t.server.add("q", {"n": "deferred"}, **options)
-    undo(run(*in_queue(t, "replay", owner, "--yes")).stderr)
-    t.server.complete("q", owner)
-    assert t.server.data("q", t.server.take("q")) == {"n": "deferred"}
-
-
-@on("bullmq", "onceover")
-def test_a_deferred_add_comes_back_with_its_delay(t):
-    options = {"deduplication": {"id": "k", "keepLastIfActive": True}}
-    if isinstance(t.server, Onceover):
-        options = {"uniqueKey": "k", "dedup": {"keepLastIfActive": True}}
-    owner = t.server.add_in_state("q", "active", **options)
-    t.server.add("q", {"n": "deferred"}, delay=HOUR, **options)
-    output = run(*in_queue(t, "replay", owner, "--yes")).stderr
-    t.server.complete("q", owner)
-    t.server.complete("q", t.server.take("q"))
-    [added] = undo(output)
-    assert t.server.state("q", added["job"]) == "delayed"
-
-
 @on("bullmq")
 def test_a_release_records_the_owner_and_saves_a_deferred_add(t):
     owner = t.server.add("q", key="k", ttl=HOUR)

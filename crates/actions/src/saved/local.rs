@@ -38,7 +38,9 @@ fn drop_unsupported_options(copy: &mut JobCopy) -> Vec<String> {
     }
     for (parent, name) in [("dedup", "reschedule"), ("backoff", "jitter")] {
         let value = options.get_mut(parent).and_then(Value::as_object_mut).and_then(|inner| inner.remove(name));
-        dropped.extend(value.map(|_| format!("`{name}`")));
+        if value.is_some_and(|value| !value.is_null() && value != false) {
+            dropped.push(format!("`{name}`"));
+        }
     }
     if let Some(kind) = options.get_mut("backoff").and_then(|backoff| backoff.get_mut("type"))
         && kind != "fixed"

@@ -1,12 +1,11 @@
 //! Sends an add with `keepLastIfActive` whose key is held. If the owner is active, the server defers the add, and overwrites any other
 //! deferred add.
 
-use super::deferred;
-use super::numbers;
 use super::sent_add::{SentAdd, has_other_work};
+use super::{deferred, numbers};
 use crate::packed::PackedRecord;
 use crate::push::push_result;
-use crate::{Client, Push, parse};
+use crate::{Client, Push};
 use onceover_backend::saved::DeferredCopy;
 use onceover_backend::{AddRequest, AddResult, Decision, Error, ErrorKind, Outcome};
 use serde_json::Value;
@@ -64,8 +63,9 @@ pub async fn send(client: &Client, request: &AddRequest, owner: &PackedRecord) -
         added.notes.push(REPLACE_NOT_SENT.to_owned());
     }
     let before = last_read.as_ref().unwrap_or(owner);
-    if was_seen && parse::last_state(&before.record) == "active" {
-        // On PostgreSQL, the read can run after the add.
+    // On PostgreSQL, the read can run after the add, when the owner has finished.
+    let has_started = matches!(before.record["state"].as_str(), Some("active" | "completed" | "failed"));
+    if was_seen && has_started {
         let has_other_add = before.record[deferred::FIELD].is_object() && !is_stored_in(&push, &before.record);
         if has_other_add {
             deferred::update_copy(&mut copy, before);
@@ -79,7 +79,7 @@ pub async fn send(client: &Client, request: &AddRequest, owner: &PackedRecord) -
         && deferred::version(&after) != deferred::version(&owner.record)
         && is_stored_in(&push, &after)
     {
-        added.decision = Decision::Deferred;
+        added.decision = if was_seen && saved.is_some() { Decision::DeferredUpdated } else { Decision::Deferred };
     }
     Ok(Some(added))
 }
