@@ -35,7 +35,7 @@ def test_a_release_saves_the_deferred_add_that_it_deletes(t):
     owner = start_owner(t)
     data = {"v": "deferred", "bytes": b"\x00\xff"}
     t.server.push(data, uniqueKey="k", dedup={"keepLastIfActive": True}, jobId="next", tags=["eu"], weight=3, delay=HOUR)
-    contains(run(*in_queue(t, "why", "k"), code=None).stdout, "deferred add will be discarded", "It deletes the deferred add")
+    contains(run(*in_queue(t, "why", "k")).stdout, "deferred add will be discarded", "It deletes the deferred add")
     output = run(*in_queue(t, "release", "k", "--yes")).stderr
     contains(output, "The deferred add will be discarded", "A copy")
     t.server.complete("q", owner)
@@ -165,17 +165,20 @@ def test_a_replay_does_not_reschedule_another_job(t):
     t.server.complete("q", t.server.take("q"))
     owner = t.server.push({}, delay=HOUR, **options)
     due = t.server.record(owner)["runAt"]
-    contains(run(*in_queue(t, "replay", first, "--yes"), code=None).stderr, "will be deduplicated.")
+    contains(run(*in_queue(t, "replay", first, "--yes"), code=3).stderr, "will be deduplicated.")
     assert t.server.record(owner)["runAt"] == due
 
 
-def test_an_undo_warns_about_the_former_owner_and_a_newer_job(t):
-    start_owner(t)
+def test_an_undo_warns_about_the_former_owner_and_a_newer_job(t, server):
+    owner = start_owner(t)
     add(t, "deferred")
     run(*in_queue(t, "release", "k", "--yes"))
     preview = in_queue(t, "replay", "--removed", "deferred:k")
     output = run(*preview, code=1).stderr
     assert ("no longer waits" in output, "run twice" in output, "A newer add" in output) == (True, False, False)
+    t.server.complete("q", owner)
+    # On PostgreSQL, the release has erased the key by which the owner could be found.
+    assert ("no longer waits" in run(*preview, code=1).stderr) == (server == SERVERS.get("postgres"))
     start_owner(t)
     contains(run(*preview, code=1).stderr, "A newer add is pending")
 

@@ -341,13 +341,11 @@ impl BringBack {
         // The search for a twin reads the queue, so only the first job gets one.
         if self.steps.is_empty() || !plan.prediction.losses.is_empty() {
             let mut found = Warnings::read(backend, plan, true).await?;
-            if saved.copy.is_deferred_add && plan.prediction.held.is_none() {
-                // bunqueue can erase a released key from its job, so the search can miss that job.
-                let may_have_owner =
-                    backend.system() == System::Bunqueue && !self.superseded.values().any(|is_deferred| *is_deferred);
-                if found.twin_id.is_some() || (may_have_owner && found.twin.is_none()) {
-                    found.twin = Some(text::no_longer_deferred(found.twin_id.as_deref()));
-                }
+            if saved.copy.is_deferred_add
+                && plan.prediction.held.is_none()
+                && (found.twin_id.is_some() || (found.twin.is_none() && self.may_hide_owner(backend, saved).await?))
+            {
+                found.twin = Some(text::no_longer_deferred(found.twin_id.as_deref()));
             }
             let mut warnings = found.all();
             // Every job is checked for these, even one that needs no plan.
@@ -359,6 +357,17 @@ impl BringBack {
             }
         }
         Ok(true)
+    }
+
+    /// Returns whether the job that a deferred add waited for can be unfinished, although no search by key finds it.
+    async fn may_hide_owner(&self, backend: &Guarded, saved: &SavedJob) -> Result<bool> {
+        let were_owners_removed = self.superseded.values().any(|is_deferred| *is_deferred);
+        if were_owners_removed {
+            return Ok(false);
+        }
+        // A restart of bunqueue also erases released keys.
+        let may_have_restarted = backend.system() == System::Bunqueue && !saved.is_verified;
+        Ok(may_have_restarted || backend.erases_released_keys().await?)
     }
 
     /// Returns the number of adds.
