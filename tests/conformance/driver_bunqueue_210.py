@@ -22,6 +22,7 @@ class Imitation:
 
     def __init__(self):
         self.fields = {}
+        self.owners = {}
 
     def __call__(self, command, forward):
         name = command["cmd"]
@@ -47,6 +48,9 @@ class Imitation:
         owner = None
         if "uniqueKey" in command:
             owner = forward({"cmd": "GetDeduplicationJobId", "queue": command["queue"], "deduplicationId": command["uniqueKey"]})["data"]["jobId"]
+        # PostgreSQL can report a finished job instead of the owner.
+        if owner and forward({"cmd": "GetState", "id": owner})["state"] in ("completed", "failed"):
+            owner = self.owners.get(command["uniqueKey"])
         if owner and command.get("dedup", {}).get("keepLastIfActive") and forward({"cmd": "GetState", "id": owner})["state"] == "active":
             options = {name: value for name, value in command.items() if name not in ("cmd", "queue", "reqId", "jobId")}
             self.fields[owner][DEFERRED] = options | {"customId": command.get("jobId")}
@@ -57,6 +61,7 @@ class Imitation:
         response = forward({name: value for name, value in command.items() if name not in fields and value is not None})
         if response["ok"] and response["id"] != owner:
             self.fields[response["id"]] = fields
+            self.owners[command.get("uniqueKey")] = response["id"]
         return response
 
     @staticmethod
@@ -68,9 +73,14 @@ class Imitation:
 
 
 class Bunqueue210(Bunqueue):
-    def __init__(self, stack, uses_postgres=False):
-        self.server = stack.enter_context(Server(stack.enter_context(Postgres()) if uses_postgres else None))
-        port = self.server.port if IS_INSTALLED else stack.enter_context(Relay(self.server.port, Imitation())).port
+    def __init__(self, stack, uses_postgres=False, database=None):
+        def is_overtaken(command):
+            return database and command.get("id") == "onceover-probe"
+
+        if uses_postgres:
+            database = stack.enter_context(Postgres())
+        self.server = stack.enter_context(Server(database))
+        port = self.server.port if IS_INSTALLED else stack.enter_context(Relay(self.server.port, Imitation(), is_overtaken)).port
         wire = Wire(port)
         stack.callback(wire.close)
         Protocol.__init__(self, wire, port)
@@ -82,5 +92,5 @@ class Bunqueue210(Bunqueue):
         return self._call("GetJob", id=job)["job"]
 
 
-# A relay handles one command at a time, so it would hide how PostgreSQL differs.
+# Tests add a second relay, which handles one command at a time, so the imitation of PostgreSQL would not work behind it.
 SERVERS = {"sqlite": (Bunqueue210,)} | ({"postgres": (Bunqueue210, True)} if IS_INSTALLED else {})

@@ -251,6 +251,24 @@ def test_a_job_that_fails_just_before_its_id_is_reused_is_saved(t, command, stat
     assert [(row["id"], row["state"]) for row in copies(t.address)] == ([("same", "failed")] if state == "failed" else [])
 
 
+def test_a_late_failed_job_is_saved_if_its_timeline_is_full(t):
+    def race():
+        t.server.wire.call("PUSH", queue="q", data={"v": "late"}, jobId="same", maxAttempts=8, backoff=0)
+        for _ in range(8):
+            t.server.fail("q", t.server.take("q"))
+        job = t.server.wire.call("GetJob", id="same")["job"]
+        assert (job["state"], len(job["timeline"]), job["timeline"][-1]["state"] == "failed") == ("failed", 20, False)
+
+    confirm_with_race(t, ["add", "--data", "{}", "--job-id", "same"], race)
+    assert saved(t) == [("same", {"v": "late"})]
+
+
+def test_extend_is_predicted_to_be_rejected_while_the_owner_waits_for_a_dependency(t):
+    t.server.add("q", key="k", dependsOn=[t.server.add("q", delay=HOUR)])
+    done = run(*in_queue(t, "add", "--key", "k", "--extend", "--ttl", "1h", "--data", "{}", "--yes"), code=1)
+    contains(done.stderr, "will be rejected", "was rejected")
+
+
 def test_a_failed_job_with_the_id_is_saved_before_a_duplicate_is_sent(t):
     def hook(command, forward):
         if command["cmd"] != "PUSH":

@@ -169,7 +169,7 @@ def test_a_replay_does_not_reschedule_another_job(t):
     assert t.server.record(owner)["runAt"] == due
 
 
-def test_an_undo_warns_about_the_former_owner_and_a_newer_job(t, server):
+def test_an_undo_warns_about_the_former_owner_and_a_newer_job(t):
     owner = start_owner(t)
     add(t, "deferred")
     run(*in_queue(t, "release", "k", "--yes"))
@@ -177,8 +177,7 @@ def test_an_undo_warns_about_the_former_owner_and_a_newer_job(t, server):
     output = run(*preview, code=1).stderr
     assert ("no longer waits" in output, "run twice" in output, "A newer add" in output) == (True, False, False)
     t.server.complete("q", owner)
-    # On PostgreSQL, the release has erased the key by which the owner could be found.
-    assert ("no longer waits" in run(*preview, code=1).stderr) == (server == SERVERS.get("postgres"))
+    assert "no longer waits" not in run(*preview, code=1).stderr
     start_owner(t)
     contains(run(*preview, code=1).stderr, "A newer add is pending")
 

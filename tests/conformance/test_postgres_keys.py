@@ -75,6 +75,17 @@ def test_a_list_skips_jobs_that_are_gone_when_their_state_is_read(t):
     assert [t.server.state("q", job) for job in jobs] == ["failed", None] * 4
 
 
+@pytest.mark.parametrize("state", ["active", "waiting-children"])
+def test_extend_is_not_predicted_to_be_rejected(t, state):
+    if state == "active":
+        t.server.add_in_state("q", state, key="k")
+    else:
+        t.server.add("q", key="k", dependsOn=[t.server.add("q", delay=HOUR)])
+    assert "rejected" not in run(*in_queue(t, "why", "k"), code=None).stdout
+    done = run(*in_queue(t, "add", "--key", "k", "--extend", "--ttl", "1h", "--data", "{}", "--yes"))
+    contains(done.stderr, "will be deduplicated, and will reset the key's TTL")
+
+
 def test_a_retry_names_the_hidden_owner(t):
     failed = t.server.add_in_state("q", "failed", key="k")
     owner = replace(t, "owner")

@@ -18,6 +18,8 @@ FORMAT_0 = Path(__file__).with_name("saved-jobs-format-0.sqlite")
 FORMAT_1 = Path(__file__).with_name("saved-jobs-format-1.sqlite")
 # The same, with the creation time of job 2.
 FORMAT_2 = Path(__file__).with_name("saved-jobs-format-2.sqlite")
+# A replay overwrote the deferred add of key `k` on 127.0.0.1:42807.
+FORMAT_3 = Path(__file__).with_name("saved-jobs-format-3.sqlite")
 
 
 @on("bullmq", "bull")
@@ -30,11 +32,11 @@ def test_a_deleted_queue_comes_back_with_its_library(t):
     assert (len(undo(output)), t.server.redis("EXISTS", "bull:q:events")) == (2, has_events)
 
 
-def install(t, fixture):
+def install(t, fixture, port=26379):
     file = shutil.copy(fixture, os.environ["ONCEOVER_SAVED_JOBS"])
     with contextlib.closing(sqlite3.connect(file)) as database, database:
         database.execute("UPDATE jobs SET saved_at = ?", [int(time.time() * 1000)])
-        database.execute("UPDATE queues SET address = replace(address, '26379', ?)", [t.proxy.port])
+        database.execute("UPDATE queues SET address = replace(address, ?, ?)", [port, t.proxy.port])
 
 
 @on("bullmq")
@@ -65,3 +67,10 @@ def test_format_2_has_no_count_of_unsaved_jobs(t):
     assert (copy["data"], copy["saved"]["broughtBackAs"]) == ({"to": "ada"}, "2")
     output = run(*in_queue(t, "replay", "--change", copy["saved"]["change"], "--again", "--same-server", "--yes")).stderr
     assert "Brought back 1 job" in output and "without a copy" not in output
+
+
+@on("bullmq")
+def test_format_3_has_a_deferred_add_without_its_owner(t):
+    install(t, FORMAT_3, port=42807)
+    run(*in_queue(t, "replay", "--removed", "deferred:k", "--same-server", "--yes"))
+    assert t.server.data("q", t.server.take("q")) == {"n": "deferred"}

@@ -104,10 +104,14 @@ class Proxy:
 
 
 class Relay(Proxy):
-    """Forwards and counts bunqueue commands. `hook(command, forward)` returns the response, which `forward(command)` gets from the server."""
+    """Forwards and counts bunqueue commands. `hook(command, forward)` returns the response, which `forward(command)` gets from the server.
 
-    def __init__(self, server_port, hook=None):
+    The response to a command for which `is_overtaken` is true is sent after the next one.
+    """
+
+    def __init__(self, server_port, hook=None, is_overtaken=None):
         self.hook, self.requests = hook, collections.Counter()
+        self.is_overtaken = is_overtaken
         super().__init__(server_port)
         self.url = f"bunqueue://127.0.0.1:{self.port}"
 
@@ -117,6 +121,7 @@ class Relay(Proxy):
             return _read(server)
 
         response_bytes = 0
+        held = b""
         while True:
             command = _read(client)
             self.requests[command["cmd"]] += 1
@@ -127,7 +132,11 @@ class Relay(Proxy):
             # Requests that were sent before this response belong to the same round trip.
             if not select.select([client], [], [], 0)[0]:
                 response_bytes = 0
-            client.sendall(frame)
+            if self.is_overtaken and self.is_overtaken(command):
+                held = frame
+                continue
+            client.sendall(frame + held)
+            held = b""
 
 
 def _copy(source, target, observe):

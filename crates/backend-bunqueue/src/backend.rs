@@ -353,10 +353,6 @@ impl Writer for BrokerBackend {
         Ok(is_number && !bunqueue::postgres::is_in_use(&self.client).await?)
     }
 
-    async fn erases_released_keys(&self) -> Result<bool, Error> {
-        bunqueue::postgres::is_in_use(&self.client).await
-    }
-
     async fn keeps_former_owner(&self) -> Result<bool, Error> {
         Ok(self.client.kind() == ServerKind::Bunqueue
             && !self.client.lacks(Feature::KeyCommands)

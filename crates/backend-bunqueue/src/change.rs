@@ -22,7 +22,7 @@ pub const COMPLETED_NOT_REMOVABLE: &str =
 
 /// Explains why the server does not retry a job.
 pub fn key_taken(owner: &str) -> String {
-    format!("Job {owner} now holds the job's key. Release the key first.")
+    format!("Job {owner} now holds the job's key. Wait until that job has finished, or release the key.")
 }
 
 /// Returns whether both servers put `first` before `second` if their times are equal. bunqueue compares IDs, and Onceover adds.

@@ -197,7 +197,7 @@ impl Client {
             });
             let Some(seq) = newest.and_then(|add| add.seq()) else { continue };
             match requests(self, LogSelection::Range(seq, seq)).await?.pop() {
-                Some(add) if add.has_payload => return Ok(Some(JobCopy::of_deferred_add(add.request, key))),
+                Some(add) if add.has_payload => return Ok(Some(JobCopy::of_deferred_add(add.request, key, &owner.id))),
                 _ => break,
             }
         }

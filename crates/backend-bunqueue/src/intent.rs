@@ -18,7 +18,7 @@ impl Client {
             ServerKind::Bunqueue => {
                 limits::check(self, &push)?;
                 if is_duplicate && let Some(owner) = deferred::read_owner(self, request).await? {
-                    keep_last::check_options(request, &owner.record)?;
+                    keep_last::check_options(self, request, &owner.record).await?;
                 }
                 self.check_features(request.job.id.as_deref(), &push.fields).await
             }

@@ -52,7 +52,7 @@ impl Rejection {
     pub(crate) fn into_add_error(self) -> Error {
         let reason = &self.reason;
         let message = if self.is_extended() {
-            "The add was rejected, because the job that holds the key is no longer waiting. The key's TTL was reset."
+            "The add was rejected, because the job that holds the key is not waiting or delayed. The key's TTL was reset."
                 .to_owned()
         } else if let Some((_, advice)) = ADD_REJECTIONS.iter().find(|(text, _)| reason.contains(text)) {
             format!("The broker rejected the add: {reason}. {advice}")

@@ -76,11 +76,6 @@ impl Guarded {
         Ok(!self.read(self.backend.keeps_former_owner()).await?)
     }
 
-    /// See [`Writer::erases_released_keys`](crate::Writer::erases_released_keys).
-    pub async fn erases_released_keys(&self) -> Result<bool> {
-        self.read(self.backend.erases_released_keys()).await
-    }
-
     /// See [`Writer::keeps_numeric_id`](crate::Writer::keeps_numeric_id).
     pub async fn keeps_numeric_id(&self, request: &AddRequest) -> Result<bool> {
         if request.job.id.is_none() {

@@ -47,6 +47,8 @@ pub struct Key {
     pub has_deferred_add: bool,
     /// Whether the key has a deferred add that the server deletes if the key is released.
     pub release_discards_deferred_add: bool,
+    /// Whether the server accepts an add with `extend` that its system's rules reject, as bunqueue does on PostgreSQL.
+    pub accepts_extend: bool,
     /// Changes when a newer add overwrites the deferred one; `None` if the server does not show that.
     pub deferred_version: Option<String>,
     /// Set only while the deferred add is being deleted.

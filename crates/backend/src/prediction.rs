@@ -40,6 +40,8 @@ pub struct KeyOwner {
     /// Whether an unfinished job depends on the owner.
     pub is_awaited: bool,
     pub has_deferred_add: bool,
+    /// See [`Key::accepts_extend`].
+    pub accepts_extend: bool,
 }
 
 /// Decides an add whose key is held. The add must have no options that its server lacks.
@@ -57,12 +59,17 @@ pub fn decide_duplicate(system: System, add: &AddKey, owner: KeyOwner) -> Decisi
         keep_last: add.dedup.keep_last,
     };
     let policy = if system == System::Bull { DedupPolicy::Default } else { DedupPolicy::of(&request) };
+    // The rule sets have no column for a job that waits for its dependencies.
+    let rejects_blocked_owner =
+        system == System::Bunqueue && owner.state == JobState::WaitingChildren && !owner.accepts_extend;
     match rule_set.decide(engine_state(owner.state), policy, owner.is_awaited, Timestamp(0)) {
         DedupDecision::Admit | DedupDecision::TransferFromFinished => DecisionCode::Created,
         DedupDecision::ReturnOwner => DecisionCode::ExistingKey,
+        DedupDecision::ExtendOwner { .. } if rejects_blocked_owner => DecisionCode::RejectedExtend,
         DedupDecision::ExtendOwner { .. } => DecisionCode::Extended,
         // A rule never causes an error.
         DedupDecision::RejectAndExtend { .. } if add.is_from_rule => DecisionCode::Extended,
+        DedupDecision::RejectAndExtend { .. } if owner.accepts_extend => DecisionCode::Extended,
         DedupDecision::RejectDependents if add.is_from_rule => DecisionCode::CreatedTwin,
         DedupDecision::RejectAndExtend { .. } => DecisionCode::RejectedExtend,
         DedupDecision::RejectDependents => DecisionCode::RejectedDependents,
@@ -201,7 +208,12 @@ impl Guarded {
     /// Also returns the consequences of removing the owner, if the decision needed its links.
     async fn read_owner(&self, system: System, held: &Key) -> Result<(KeyOwner, Vec<Consequence>)> {
         let mut consequences = Vec::new();
-        let mut found = KeyOwner { state: JobState::Gone, is_awaited: false, has_deferred_add: held.has_deferred_add };
+        let mut found = KeyOwner {
+            state: JobState::Gone,
+            is_awaited: false,
+            has_deferred_add: held.has_deferred_add,
+            accepts_extend: held.accepts_extend,
+        };
         let Some(owner) = &held.owner else { return Ok((found, consequences)) };
         found.state = owner.state;
         let may_be_awaited = !system.is_on_redis() && owner.state.is_unfinished();

@@ -124,6 +124,8 @@ pub struct JobCopy {
     /// What keeps the job from being added to its server on its own.
     pub tie: Option<Tie>,
     pub is_deferred_add: bool,
+    /// The ID of the job that a deferred add was waiting for. Copies from before format 4 lack it.
+    pub owner: Option<String>,
     /// See [`AddRequest::is_bullmq`].
     pub is_bullmq: bool,
     pub is_lifo: bool,
@@ -192,8 +194,8 @@ pub struct LateCopy {
 }
 
 impl JobCopy {
-    /// Creates the copy of the add that is deferred under `key`.
-    pub fn of_deferred_add(request: AddRequest, key: &str) -> JobCopy {
+    /// Creates the copy of the add that is deferred under `key` until the job `owner` finishes.
+    pub fn of_deferred_add(request: AddRequest, key: &str, owner: &str) -> JobCopy {
         let job = Job {
             queue: request.queue,
             id: deferred_id(key),
@@ -208,6 +210,7 @@ impl JobCopy {
             options,
             packed: request.packed,
             is_deferred_add: true,
+            owner: Some(owner.to_owned()),
             queued_at: i64::MAX,
             ..JobCopy::default()
         }

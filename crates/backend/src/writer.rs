@@ -114,11 +114,6 @@ pub trait Writer: Backend {
         Ok(false)
     }
 
-    /// Returns whether a release also erases the key from its job, so that no search by key finds that job.
-    async fn erases_released_keys(&self) -> Result<bool> {
-        Ok(false)
-    }
-
     /// Identifies the current content of an add's [`Deletions`](crate::Deletions), for [`AddRequest::may_delete`]. Returns `None` if that
     /// condition cannot be checked. Changes nothing.
     async fn work_versions(&self, _jobs: &[Job]) -> Result<Option<Vec<String>>> {

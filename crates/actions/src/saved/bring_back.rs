@@ -1,7 +1,7 @@
 //! Adds saved jobs again, each with an ordinary add plan. Payloads stay in the file until they are sent.
 
 use super::original_adds::OriginalAdds;
-use super::presence::{self, CountedJobs, Presence};
+use super::presence::{self, CountedJobs, Presence, unfinished_owner};
 use super::repetition::Repetition;
 use super::send::{Step, linked, reach_primaries, send_batch};
 use super::{Copies, Progress, explain_missing, storage, text};
@@ -338,14 +338,15 @@ impl BringBack {
         }
         facts.accepts_adds = true;
         self.prediction.get_or_insert_with(|| predicted_sentences(&plan.prediction));
+        let mut earlier_job =
+            if plan.prediction.held.is_none() { unfinished_owner(backend, saved).await? } else { None };
         // The search for a twin reads the queue, so only the first job gets one.
         if self.steps.is_empty() || !plan.prediction.losses.is_empty() {
             let mut found = Warnings::read(backend, plan, true).await?;
-            if saved.copy.is_deferred_add
-                && plan.prediction.held.is_none()
-                && (found.twin_id.is_some() || (found.twin.is_none() && self.may_hide_owner(backend, saved).await?))
-            {
-                found.twin = Some(text::no_longer_deferred(found.twin_id.as_deref()));
+            // For a deferred add, "would run twice" is wrong, because the other job has an earlier payload.
+            if saved.copy.is_deferred_add && plan.prediction.held.is_none() && found.twin_id.is_some() {
+                found.twin = None;
+                earlier_job = earlier_job.or(found.twin_id.take());
             }
             let mut warnings = found.all();
             // Every job is checked for these, even one that needs no plan.
@@ -356,18 +357,10 @@ impl BringBack {
                 self.warnings.add(kind, saved, warnings.join(" "));
             }
         }
-        Ok(true)
-    }
-
-    /// Returns whether the job that a deferred add waited for can be unfinished, although no search by key finds it.
-    async fn may_hide_owner(&self, backend: &Guarded, saved: &SavedJob) -> Result<bool> {
-        let were_owners_removed = self.superseded.values().any(|is_deferred| *is_deferred);
-        if were_owners_removed {
-            return Ok(false);
+        if let Some(id) = earlier_job {
+            self.warnings.add("former owner", saved, text::no_longer_deferred(&id));
         }
-        // A restart of bunqueue also erases released keys.
-        let may_have_restarted = backend.system() == System::Bunqueue && !saved.is_verified;
-        Ok(may_have_restarted || backend.erases_released_keys().await?)
+        Ok(true)
     }
 
     /// Returns the number of adds.

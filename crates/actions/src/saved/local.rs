@@ -49,6 +49,9 @@ fn drop_unsupported_options(copy: &mut JobCopy) -> Vec<String> {
         *kind = "exponential".into();
         dropped.push("a custom `backoff` type".to_owned());
     }
+    if options.get("priority").and_then(Value::as_f64).is_some_and(|priority| priority.fract() != 0.0) {
+        dropped.push("the fraction of `priority`".to_owned());
+    }
     copy.options = Value::Object(options).to_string();
     dropped
 }

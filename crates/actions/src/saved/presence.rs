@@ -95,6 +95,22 @@ pub(super) async fn is_missing(copies: &Copies, saved: &SavedJob) -> Result<bool
     Ok(!found.presence.contains_key(&saved.number))
 }
 
+/// Returns the ID of the job that a deferred add was waiting for, if that job has not finished. A search by key can miss it, because
+/// bunqueue can erase a released key from its job.
+pub(super) async fn unfinished_owner(backend: &Guarded, saved: &SavedJob) -> Result<Option<String>> {
+    let Some(id) = &saved.copy.owner else { return Ok(None) };
+    let removed = &saved.copy.job;
+    let found = match backend.job(&backend.queue_of_copy(&removed.queue).to_string(), id).await {
+        // The queue no longer exists.
+        Err(error) if error.kind == ErrorKind::InvalidInput => None,
+        found => found?,
+    };
+    // A later job can have reused the ID.
+    let is_unfinished =
+        found.is_some_and(|owner| owner.job.state.is_unfinished() && owner.job.added_at <= removed.removed_at);
+    Ok(is_unfinished.then(|| id.clone()))
+}
+
 /// Returns the newest later copy that has the ID under which a job came back, and the same work.
 fn next_copy(copies: &Copies, saved: &SavedJob) -> Result<Option<SavedJob>> {
     let Some(id) = saved.replayed_as.clone() else { return Ok(None) };

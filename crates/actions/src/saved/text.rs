@@ -175,15 +175,11 @@ pub fn released_keys(entry: &Entry) -> Option<String> {
     joined(shown.chain((more > 0).then(|| format!("The entry's JSON has {} more.", count(more)))))
 }
 
-/// Warns that a deferred add comes back as a job beside `owner`, or beside a former owner that could not be found.
-pub fn no_longer_deferred(owner: Option<&str>) -> String {
-    let fact = match owner {
-        Some(id) => {
-            format!("The add no longer waits for job {}, which has the same key and has not finished.", code(id))
-        }
-        None => "The add no longer waits for the job that held its key, which may not have finished.".to_owned(),
-    };
+/// Warns that a deferred add comes back as a job beside `owner`.
+pub fn no_longer_deferred(owner: &str) -> String {
     format!(
-        "{fact} To keep the two from overlapping or running in the wrong order, bring the add back after that job has finished."
+        "The add no longer waits for job {}, which has not finished. To keep the two from overlapping or running in the wrong order, \
+         bring the add back after that job has finished.",
+        code(owner)
     )
 }

@@ -22,10 +22,10 @@ const UNSAVED_IDS_MAX: usize = 20;
 
 /// An error ends the whole transaction, so `OR FAIL` spares SQLite a journal for each statement.
 const INSERT: &str = "INSERT OR FAIL INTO jobs (queue, change, saved_at, removed_at, position, rank, id, state, is_deferred, tie, attempts,
-  priority, added_at, runs_at, started_at, finished_at, key, name, options, error, data, packed, is_bullmq)
+  priority, added_at, runs_at, started_at, finished_at, key, name, options, error, data, packed, is_bullmq, owner)
   VALUES ";
 /// All rows of a statement share its first four parameters.
-const ROW: &str = "(?1, ?2, ?3, ?4, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+const ROW: &str = "(?1, ?2, ?3, ?4, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
 /// A statement for each row would take twice as long.
 const ROWS_PER_INSERT: usize = 50;
 
@@ -223,7 +223,8 @@ impl Archive {
                 error,
                 job.data.known_text(),
                 copy.packed.as_deref(),
-                copy.is_bullmq
+                copy.is_bullmq,
+                copy.owner
             ])?;
         }
         let rows = i64::try_from(insert.raw_execute()?)?;

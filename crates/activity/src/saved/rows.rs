@@ -15,7 +15,7 @@ const PAGE_ROWS_MAX: usize = 200;
 const UNSETTLED: &str = "status IN ('sent', 'present')";
 /// The columns after the number, queue, change and status.
 const COLUMNS: &str = "replays, replayed_as, id, name, state, key, attempts, priority, added_at, runs_at,
-  started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred, is_bullmq, replay_added_at";
+  started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred, is_bullmq, replay_added_at, owner";
 
 /// A queue that has copies. It appears once for each address and start of its server.
 #[derive(Clone, Debug)]
@@ -153,6 +153,7 @@ impl Selection {
             tie: row.get::<_, Option<String>>(21)?.and_then(|tie| tie.parse().ok()),
             is_deferred_add: row.get(22)?,
             is_bullmq: row.get(23)?,
+            owner: row.get(25)?,
             ..JobCopy::default()
         };
         Ok(SavedJob {

@@ -243,7 +243,9 @@ pub async fn read_deferred_add(servers: &Servers, owner: &Job) -> CopyRead {
         Refusal::Scheduled => Tie::Schedule,
         _ => Tie::Flow,
     });
-    Ok(Some(JobCopy { tie, version: version_of(&record), ..JobCopy::of_deferred_add(add.request, &key) }))
+    let copy = JobCopy::of_deferred_add(add.request, &key, &owner.id);
+    // Bull has no deferred adds.
+    Ok(Some(JobCopy { tie, version: version_of(&record), is_bullmq: true, ..copy }))
 }
 
 /// Finds the delayed jobs that `steps.schedule` in `scripts/purge.lua` deletes.

@@ -9,7 +9,7 @@ use crate::copies::{copy_options, packed_copy};
 use crate::packed::{PackedRecord, pack};
 use crate::response::{Response, check_stored};
 use crate::{Client, ServerKind, parse, replay};
-use onceover_backend::saved::{CopyRead, DeferredCopy, JobCopy, deferred_id, named_job};
+use onceover_backend::saved::{self, CopyRead, DeferredCopy, JobCopy, deferred_id, named_job};
 use onceover_backend::{AddRequest, Error, ErrorKind, Job, JobState, Outcome};
 use serde_json::{Value, json};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -51,7 +51,8 @@ fn copy_in(found: &PackedRecord) -> CopyRead {
     fields["jobId"] = fields["customId"].take();
     let packed = found.deferred_data.as_ref().map(|data| data[..].into());
     let copy = packed_copy(row_of(&found.record), copy_options(fields), packed)?;
-    Ok(Some(JobCopy { tie, version, is_deferred_add: true, queued_at: i64::MAX, ..copy }))
+    let owner = numbers::to_text(&found.record["id"]);
+    Ok(Some(JobCopy { tie, version, owner, is_deferred_add: true, queued_at: i64::MAX, ..copy }))
 }
 
 /// Makes `copy` match the deferred add in `found`, if there is one.
@@ -59,6 +60,11 @@ pub fn update_copy(copy: &mut DeferredCopy, found: &PackedRecord) {
     if let Some(version) = version(&found.record) {
         copy.update(row_of(&found.record), version, || copy_in(found));
     }
+}
+
+/// Records that a command may have deleted a newer deferred add than the one in `record`.
+pub fn record_unchecked(record: &Value) {
+    saved::record_unchecked(&row_of(record));
 }
 
 /// What is known about the deferred add of a key that is about to be released.
@@ -111,7 +117,8 @@ pub async fn release(client: &Client, since: Checkpoint, owner: &Value, known: K
 /// Reads the record of the job that holds an add's key, if the add could delete a deferred add or become one.
 pub async fn read_owner(client: &Client, request: &AddRequest) -> Result<Option<PackedRecord>, Error> {
     let Some(key) = &request.job.key else { return Ok(None) };
-    if !is_supported(client) || !(request.job.replace || request.job.extend || request.job.keep_last) {
+    let has_strategy = request.job.replace || request.job.extend || request.job.keep_last;
+    if !is_supported(client) || !(has_strategy || postgres::is_in_use(client).await?) {
         return Ok(None);
     }
     let owner = match keys::find(client, &request.queue.name, key, 0).await {

@@ -2,7 +2,7 @@
 //! deferred add.
 
 use super::sent_add::{SentAdd, has_other_work};
-use super::{deferred, numbers};
+use super::{deferred, numbers, postgres};
 use crate::packed::PackedRecord;
 use crate::push::push_result;
 use crate::{Client, Push};
@@ -12,16 +12,21 @@ use serde_json::Value;
 
 const REPLACE_NOT_SENT: &str = "The key's owner was active, so `replace` was not needed and was not sent.";
 
-/// Fails if `replace` or `extend` would make the server delete the deferred add of the key's owner. That can happen at any step of a
-/// replacement, or whenever an extended key expires, so Onceover could not save the right version.
-pub fn check_options(request: &AddRequest, owner: &Value) -> Result<(), Error> {
+/// Fails if the add could make the server delete the deferred add of the key's owner without replacing it. That can happen at any step
+/// of a replacement, or whenever a key expires, so Onceover could not save the right version.
+pub async fn check_options(client: &Client, request: &AddRequest, owner: &Value) -> Result<(), Error> {
     let job = &request.job;
-    if is_deferred(request, owner) || deferred::version(owner).is_none() {
+    if deferred::version(owner).is_none() {
         return Ok(());
     }
-    let effect = if job.replace {
+    // Deferring an add removes the key's TTL, but a later `extend` sets one again. The record shows neither.
+    let effect = if owner["deduplicationTtl"].is_number() && postgres::is_in_use(client).await? {
+        "any add would delete it if the key's TTL has expired, which PostgreSQL does not report"
+    } else if is_deferred(request, owner) {
+        return Ok(());
+    } else if job.replace {
         "`replace` would delete it"
-    } else if job.extend && job.ttl_ms > Some(0) && !job.keep_last {
+    } else if job.extend && job.ttl_ms.is_some() && !job.keep_last {
         "`extend` would give the key a TTL, whose expiry would delete it"
     } else {
         return Ok(());
@@ -69,6 +74,10 @@ pub async fn send(client: &Client, request: &AddRequest, owner: &PackedRecord) -
         let has_other_add = before.record[deferred::FIELD].is_object() && !is_stored_in(&push, &before.record);
         if has_other_add {
             deferred::update_copy(&mut copy, before);
+        }
+        // On PostgreSQL, another add can be deferred between the read and this add.
+        if saved.is_some() && (last_read.is_none() || postgres::is_in_use(client).await != Ok(false)) {
+            deferred::record_unchecked(&owner.record);
         }
         copy.settle(Ok(Outcome::Applied));
         let has_overwritten = has_other_add || saved.is_some();

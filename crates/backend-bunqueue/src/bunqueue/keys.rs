@@ -259,7 +259,9 @@ async fn held_key(client: &Client, owner: &Row, key: &str, now: i64) -> Result<O
     if !owner.job.state.is_unfinished() {
         return Ok(None);
     }
-    let key = key_of_job(owner, key, now);
+    let mut key = key_of_job(owner, key, now);
+    key.accepts_extend =
+        matches!(owner.job.state, JobState::Active | JobState::WaitingChildren) && postgres::is_in_use(client).await?;
     let may_be_extended = owner.dedup.extend && !owner.dedup.replace;
     // On PostgreSQL, the server reports an expired key until the next add.
     let has_expired = key.ttl_ms == Some(0) && !may_be_extended && postgres::is_in_use(client).await?;

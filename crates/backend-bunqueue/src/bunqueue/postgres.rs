@@ -49,9 +49,19 @@ pub async fn read_if_owner(client: &Client, id: &str, key: &str) -> Result<Optio
     Ok(client.row(id).await?.filter(|row| row.job.state.is_unfinished() && row.job.key.as_deref() == Some(key)))
 }
 
-/// Searches the unfinished jobs, newest first. Fails with [`ErrorKind::TooLarge`] if the byte budget ends the search.
+/// Searches the unfinished jobs, newest first, and then the active ones. Fails with [`ErrorKind::TooLarge`] if the byte budget ends the search.
 pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Option<Row>, Error> {
-    let mut list = JobSearch::new(client, queue, &UNFINISHED, PAGE_ROWS_MAX);
+    match search(client, queue, key, &UNFINISHED).await {
+        // Behind a backlog, active jobs are the oldest ones, and an add can overwrite their deferred adds.
+        Err(error) if error.kind == ErrorKind::TooLarge => {
+            search(client, queue, key, &[Active]).await?.map(Some).ok_or(error)
+        }
+        found => found,
+    }
+}
+
+async fn search(client: &Client, queue: &str, key: &str, states: &[JobState]) -> Result<Option<Row>, Error> {
+    let mut list = JobSearch::new(client, queue, states, PAGE_ROWS_MAX);
     let mut bytes = 0;
     while bytes < SEARCH_BYTES_MAX && !list.cursor.may_have_gaps() {
         let page = list.next().await?;

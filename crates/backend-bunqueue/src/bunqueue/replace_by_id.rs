@@ -88,7 +88,7 @@ async fn remove(client: &Client, request: &AddRequest, owner: &Job) -> Result<bo
     let Some(current) = parse::job(&record).filter(|job| may_delete(request, job)) else {
         return Ok(false);
     };
-    keep_last::check_options(request, &record)?;
+    keep_last::check_options(client, request, &record).await?;
     let checkpoint = client.connection().checkpoint();
     let cancel = json!({ "cmd": "Cancel", "id": record["id"] });
     let Some(response) = last_read::remove(client, checkpoint, &current, &record, &cancel).await? else {

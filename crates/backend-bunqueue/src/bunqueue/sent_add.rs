@@ -11,6 +11,9 @@ use onceover_backend::{AddRequest, AddResult, Decision, Error, Job, JobState};
 use onceover_wire::json::to_json_value;
 use serde_json::Value;
 
+/// bunqueue records no further steps in a job's timeline.
+const TIMELINE_STEPS_MAX: usize = 20;
+
 pub struct SentAdd<'a> {
     client: &'a Client,
     request: &'a AddRequest,
@@ -47,7 +50,7 @@ impl<'a> SentAdd<'a> {
             let (response, records) = last_read::execute(client, checkpoint, command, &ids).await?;
             let (mut owners, others): (Vec<_>, Vec<_>) =
                 records.into_iter().partition(|found| Some(&found.record["id"]) == owner_id);
-            let failed = others.into_iter().rfind(has_failed);
+            let failed = others.into_iter().rfind(may_have_failed);
             Ok(Some(SentAdd { client, request, response, now, failed, owner: owners.pop() }))
         })
         .await
@@ -126,6 +129,10 @@ fn is_same_value(sent: &Value, stored: &Value) -> bool {
     }
 }
 
-fn has_failed(found: &PackedRecord) -> bool {
-    found.record["state"] == "failed" || parse::last_state(&found.record) == "failed"
+/// A record's `state` can be that of the job that has replaced it.
+fn may_have_failed(PackedRecord { record, .. }: &PackedRecord) -> bool {
+    let is_timeline_full = record["timeline"].as_array().is_some_and(|steps| steps.len() >= TIMELINE_STEPS_MAX);
+    record["state"] == "failed"
+        || parse::last_state(record) == "failed"
+        || (is_timeline_full && record["completedAt"].is_null())
 }

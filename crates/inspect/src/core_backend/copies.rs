@@ -107,7 +107,8 @@ pub async fn read_deferred_add(broker: &BrokerHandle, owner: &Job) -> CopyRead {
         let owner = core.engine.job_by_id(&id)?;
         let add = owner.rare()?.deferred_add.as_deref()?;
         let push = Push { fields: onceover_wire::json::to_json_value(&command(add)), data: add.data.clone() };
-        Some(JobCopy::of_deferred_add(push.into_original().request, owner.dedup_key.as_deref().unwrap_or_default()))
+        let key = owner.dedup_key.as_deref().unwrap_or_default();
+        Some(JobCopy::of_deferred_add(push.into_original().request, key, &id.to_string()))
     })
     .await
 }

@@ -270,14 +270,23 @@ fn other_strategies(key: &Key, owner: &Owner, system: System) -> Option<String> 
     for (option, feature, dedup) in strategies {
         let add = AddKey { dedup, ..AddKey::default() };
         let decide = |is_awaited| {
-            decide_duplicate(system, &add, KeyOwner { state: owner.state, is_awaited, has_deferred_add: false })
+            decide_duplicate(
+                system,
+                &add,
+                KeyOwner {
+                    state: owner.state,
+                    is_awaited,
+                    has_deferred_add: false,
+                    accepts_extend: key.accepts_extend,
+                },
+            )
         };
         let result = match decide(false) {
             DecisionCode::Replaced => "replaces the job instead",
             DecisionCode::Moved => "creates a second job instead",
             DecisionCode::Created => "creates a job instead",
             DecisionCode::NextHeld => "is deferred until the job finishes instead",
-            DecisionCode::RejectedExtend if owner.state == JobState::Active => "is rejected",
+            DecisionCode::RejectedExtend if owner.state.is_unfinished() => "is rejected",
             _ => continue,
         };
         let condition = if decide(true) == decide(false) { "" } else { ", unless other jobs depend on it" };

@@ -1,0 +1,57 @@
+"""Deferred adds on bunqueue 2.10 with PostgreSQL, which hides the owners and the expiry of keys."""
+import contextlib
+
+import pytest
+
+from conformance.driver_bunqueue_210 import Bunqueue210
+from conformance.session import Session
+from conformance.test_new_bunqueue import add, deferred_value, saved, start_owner
+from conformance.test_postgres_keys import start_postgres
+from conformance.test_saved_jobs import in_queue, rows, run
+from kit.assertions import contains
+from kit.proxy import Proxy
+
+pytestmark = pytest.mark.usefixtures("own_activity_log")
+
+
+@pytest.fixture
+def t(running):
+    with contextlib.ExitStack() as stack:
+        driver = Bunqueue210(stack, database=running(start_postgres).create_database())
+        yield Session(None, driver, stack.enter_context(Proxy(driver.port)), "q")
+
+
+def test_no_add_deletes_the_deferred_add_of_an_expired_key(t):
+    owner = start_owner(t)
+    add(t, "deferred")
+    plain = in_queue(t, "add", "--key", "k", "--data", "{}", "--yes")
+    assert rows(*plain)[0]["decision"] == "existing.key"
+    t.server.push({}, uniqueKey="k", dedup={"extend": True, "ttl": 1})
+    for command in (plain, in_queue(t, "replay", owner, "--yes")):
+        contains(run(*command, code=1).stderr, "release the key")
+    assert deferred_value(t, owner) == "deferred"
+    run(*in_queue(t, "release", "k", "--yes"))
+    assert (rows(*plain)[0]["decision"], saved(t)) == ("created", {"deferred:k": "deferred"})
+
+
+def test_a_replay_saves_the_deferred_add_of_an_owner_behind_a_backlog(t):
+    finished = start_owner(t)
+    t.server.complete("q", finished)
+    owner = start_owner(t)
+    add(t, "deferred")
+    for _ in range(5):
+        t.server.add("q", {"text": "x" * 1_000_000})
+    contains(run(*in_queue(t, "replay", finished, "--yes")).stderr, "overwrites a deferred add", "cannot tell whether another client")
+    assert (deferred_value(t, owner), saved(t)) == ("owner", {"deferred:k": "deferred"})
+
+
+def test_an_undo_names_the_owner_only_until_it_has_finished(t):
+    owner = start_owner(t, jobId="same")
+    add(t, "deferred")
+    run(*in_queue(t, "release", "k", "--yes"))
+    preview = in_queue(t, "replay", "--removed", "deferred:k")
+    contains(run(*preview, code=1).stderr, f"no longer waits for job `{owner}`")
+    t.server.complete("q", owner)
+    assert "no longer waits" not in run(*preview, code=1).stderr
+    t.server.push({}, jobId="same")
+    assert "no longer waits" not in run(*preview, code=1).stderr
