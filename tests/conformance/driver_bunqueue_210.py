@@ -20,7 +20,8 @@ OLD_LIMITS = {"maxAttempts": 1_000, "timeout": 86_400_000}
 class Imitation:
     """Keeps the fields that the older server does not store, by job ID."""
 
-    def __init__(self):
+    def __init__(self, uses_postgres):
+        self.uses_postgres = uses_postgres
         self.fields = {}
         self.owners = {}
 
@@ -39,6 +40,8 @@ class Imitation:
             deferred = self.fields.get(command["id"], {}).pop(DEFERRED, None)
             if deferred and name == "ACK":
                 self.push({**deferred, "cmd": "PUSH", "queue": "q"}, forward)
+        elif name == "RetryDlq":
+            self.owners = {key: None if job == command["jobId"] else job for key, job in self.owners.items()}
         elif name in ("GetJob", "GetJobs"):
             for record in filter(None, [response.get("job"), *response.get("jobs", [])]):
                 record.update(self.fields.get(record["id"], {}))
@@ -48,9 +51,9 @@ class Imitation:
         owner = None
         if "uniqueKey" in command:
             owner = forward({"cmd": "GetDeduplicationJobId", "queue": command["queue"], "deduplicationId": command["uniqueKey"]})["data"]["jobId"]
-        # PostgreSQL can report a finished job instead of the owner.
-        if owner and forward({"cmd": "GetState", "id": owner})["state"] in ("completed", "failed"):
-            owner = self.owners.get(command["uniqueKey"])
+        # PostgreSQL can report a finished or retried job instead of the owner.
+        if owner and self.uses_postgres:
+            owner = self.owners.get(command["uniqueKey"], owner)
         if owner and command.get("dedup", {}).get("keepLastIfActive") and forward({"cmd": "GetState", "id": owner})["state"] == "active":
             options = {name: value for name, value in command.items() if name not in ("cmd", "queue", "reqId", "jobId")}
             self.fields[owner][DEFERRED] = options | {"customId": command.get("jobId")}
@@ -80,7 +83,7 @@ class Bunqueue210(Bunqueue):
         if uses_postgres:
             database = stack.enter_context(Postgres())
         self.server = stack.enter_context(Server(database))
-        port = self.server.port if IS_INSTALLED else stack.enter_context(Relay(self.server.port, Imitation(), is_overtaken)).port
+        port = self.server.port if IS_INSTALLED else stack.enter_context(Relay(self.server.port, Imitation(bool(database)), is_overtaken)).port
         wire = Wire(port)
         stack.callback(wire.close)
         Protocol.__init__(self, wire, port)

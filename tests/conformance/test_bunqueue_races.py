@@ -269,6 +269,15 @@ def test_extend_is_predicted_to_be_rejected_while_the_owner_waits_for_a_dependen
     contains(done.stderr, "will be rejected", "was rejected")
 
 
+@pytest.mark.parametrize(("kind", "warning"), [("flow", "are not removed with it"), ("series", "stops all later runs")])
+def test_a_replace_says_that_a_tied_job_cannot_come_back(t, kind, warning):
+    options = {"dependsOn": [t.server.add("q", delay=HOUR)]} if kind == "flow" else {"repeat": {"every": HOUR}}
+    t.server.add("q", key="k", **options)
+    done = run(*in_queue(t, *ADD, "--yes"))
+    contains(done.stderr, "cannot be brought back", warning)
+    assert "before you bring it back" not in done.stdout
+
+
 def test_a_failed_job_with_the_id_is_saved_before_a_duplicate_is_sent(t):
     def hook(command, forward):
         if command["cmd"] != "PUSH":

@@ -2,9 +2,10 @@
 import pytest
 
 from conformance.drivers import HOUR, Onceover
-from conformance.test_saved_jobs import in_queue, on, run, undo
+from conformance.test_saved_jobs import copies, in_queue, on, run, undo
+from kit.assertions import contains
 
-pytestmark = [pytest.mark.usefixtures("shared_files"), on("bullmq", "onceover")]
+pytestmark = pytest.mark.usefixtures("shared_files")
 
 
 def overwrite_deferred_add(t, **more):
@@ -17,6 +18,7 @@ def overwrite_deferred_add(t, **more):
     return owner, run(*in_queue(t, "replay", owner, "--yes")).stderr
 
 
+@on("bullmq", "onceover")
 def test_an_overwritten_deferred_add_is_saved(t):
     owner, output = overwrite_deferred_add(t)
     undo(output)
@@ -24,9 +26,34 @@ def test_an_overwritten_deferred_add_is_saved(t):
     assert t.server.data("q", t.server.take("q")) == {"n": "deferred"}
 
 
+@on("bullmq", "onceover")
 def test_a_deferred_add_comes_back_with_its_delay(t):
     owner, output = overwrite_deferred_add(t, delay=HOUR)
     t.server.complete("q", owner)
     t.server.complete("q", t.server.take("q"))
     [added] = undo(output)
     assert t.server.state("q", added["job"]) == "delayed"
+
+
+@on("onceover")
+def test_a_deferred_replay_saves_the_failed_job_whose_id_it_will_take(t):
+    options = {"uniqueKey": "k", "dedup": {"keepLastIfActive": True}}
+    t.server.add_in_state("q", "failed", data={"n": "failed"}, jobId="same", **options)
+    owner = t.server.add_in_state("q", "active", **options)
+    output = run(*in_queue(t, "replay", "same", "--data", '{"n": "new"}', "--yes")).stderr
+    contains(output, "will be deferred", "deletes the failed job", "Saved a copy of 1 job")
+    t.server.complete("q", owner)
+    assert t.server.data("q", "same") == {"n": "new"}
+    assert [row["data"] for row in copies(t.address)] == [{"n": "failed"}]
+
+
+@on("bullmq")
+def test_an_add_that_takes_the_key_of_a_lost_job_saves_its_deferred_add(t):
+    options = {"deduplication": {"id": "k", "keepLastIfActive": True}}
+    owner = t.server.add_in_state("q", "active", **options)
+    t.server.add("q", {"n": "deferred"}, **options)
+    t.server.redis("DEL", f"bull:q:{owner}", "bull:q:active")
+    output = run(*in_queue(t, "add", "--key", "k", "--data", '{"n": "new"}', "--yes")).stderr
+    contains(output, "will create a job", "deletes its deferred add", "A copy will be kept")
+    assert t.server.data("q", t.server.take("q")) == {"n": "new"}
+    assert [row["data"] for row in copies(t.address)] == [{"n": "deferred"}]

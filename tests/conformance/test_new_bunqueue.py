@@ -159,6 +159,14 @@ def test_an_overwritten_add_stays_saved_if_the_timeline_of_its_owner_is_full(t):
     assert (deferred_value(t, owner), saved(t)) == ("owner", {"deferred:k": "deferred"})
 
 
+def test_a_deferred_replay_saves_the_failed_job_whose_id_it_will_take(t):
+    t.server.fail("q", start_owner(t, jobId="same", maxAttempts=1))
+    owner = start_owner(t)
+    contains(run(*in_queue(t, "replay", "same", "--data", '{"v": "new"}', "--yes")).stderr, "will be deferred", "deletes the failed job")
+    t.server.complete("q", owner)
+    assert (t.server.data("q", t.server.take("q")), saved(t)) == ({"v": "new"}, {"same": "owner"})
+
+
 def test_a_replay_does_not_reschedule_another_job(t):
     options = {"uniqueKey": "k", "dedup": {"reschedule": True}}
     first = t.server.push({}, **options)

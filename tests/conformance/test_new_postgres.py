@@ -55,3 +55,14 @@ def test_an_undo_names_the_owner_only_until_it_has_finished(t):
     assert "no longer waits" not in run(*preview, code=1).stderr
     t.server.push({}, jobId="same")
     assert "no longer waits" not in run(*preview, code=1).stderr
+
+
+def test_a_replay_saves_the_deferred_add_of_an_owner_behind_a_retried_job(t):
+    retried = start_owner(t, maxAttempts=1)
+    t.server.fail("q", retried)
+    run(*in_queue(t, "retry", retried, "--yes"))
+    assert t.server.take("q") == retried
+    owner = start_owner(t)
+    add(t, "deferred")
+    contains(run(*in_queue(t, "replay", retried, "--yes")).stderr, owner, "overwrites a deferred add")
+    assert (deferred_value(t, owner), saved(t)) == ("owner", {"deferred:k": "deferred"})

@@ -86,6 +86,41 @@ def test_extend_is_not_predicted_to_be_rejected(t, state):
     contains(done.stderr, "will be deduplicated, and will reset the key's TTL")
 
 
+@pytest.mark.parametrize("end", ["failed", "completed", "discarded"])
+def test_a_retried_job_does_not_hide_the_owner(t, end):
+    retried = t.server.add_in_state("q", "waiting" if end == "discarded" else end, key="k")
+    if end == "discarded":
+        t.server.wire.call("Discard", id=retried)
+    run(*in_queue(t, "retry", retried, "--state", "completed" if end == "completed" else "failed", "--yes"))
+    # Only a finished job's timeline proves the retry.
+    if end != "discarded":
+        assert rows(*in_queue(t, "keys")) == []
+    contains(run(*in_queue(t, "add", "--key", "k", "--data", "{}"), code=1).stderr, "will be deduplicated" if end == "discarded" else "will create")
+    owner = replace(t, "owner")
+    assert (t.server.owner("q", "k"), real_owner(t)) == (retried, owner)
+    for command in [["why", "k"]] + [["keys"]] * (end != "discarded"):
+        contains(run(*in_queue(t, *command, "--json")).stdout, owner)
+    contains(run(*in_queue(t, *ADD, "--yes")).stdout, f"{owner}` was deleted")
+    assert (saved(t), t.server.state("q", retried)) == ([(owner, {"v": "owner"})], "waiting")
+    held = real_owner(t)
+    run(*in_queue(t, "release", "k", "--yes"))
+    assert real_owner(t) != held
+
+
+@pytest.mark.parametrize("change", ["attempt", "promotion"])
+def test_an_owner_keeps_its_key_when_it_returns_to_waiting(t, change):
+    options = {"maxAttempts": 2, "backoff": 0} if change == "attempt" else {"delay": HOUR}
+    owner = t.server.wire.call("PUSH", queue="q", data={}, uniqueKey="k", **options)["id"]
+    if change == "attempt":
+        t.server.fail("q", t.server.take("q"))
+    else:
+        t.server.promote("q", owner)
+    assert real_owner(t) == owner
+    contains(run(*in_queue(t, "keys", "--json")).stdout, owner)
+    run(*in_queue(t, "release", "k", "--owner", owner, "--yes"))
+    assert real_owner(t) != owner
+
+
 def test_a_retry_names_the_hidden_owner(t):
     failed = t.server.add_in_state("q", "failed", key="k")
     owner = replace(t, "owner")

@@ -1,7 +1,8 @@
-"""The retry of a BullMQ child warns if any sibling can start the parent early."""
+"""The retry of a BullMQ child warns if any sibling can start the parent early, or if the parent will fail anyway."""
 import pytest
 
 from conformance.test_consequences import BULLMQ, ask
+from conformance.test_saved_jobs import in_queue, run
 from kit.assertions import contains
 
 DEPENDENCIES = "bull:parents:parent:dependencies"
@@ -34,3 +35,16 @@ def test_large_flow(t):
     t.server.redis("SREM", DEPENDENCIES, last)
     t.server.redis("SADD", DEPENDENCIES, *(f"bull:siblings:{number}" for number in range(12_000)))
     contains(preview(t), "Cannot check all of the job's siblings")
+
+
+@pytest.mark.parametrize("server", BULLMQ)
+def test_a_parent_that_is_marked_to_fail(t):
+    child = {"name": "child", "queueName": "q", "opts": {"jobId": "child", "failParentOnFailure": True}}
+    parent = {"name": "parent", "queueName": "parents", "opts": {"jobId": "parent"}, "children": [child]}
+    t.server.program.ask("flow", t.server.package, "bull", "q", tree=parent)
+    t.server.fail("q", t.server.take("q"))
+    contains(preview(t), "already marked to fail")
+    run(*in_queue(t, "retry", "--all", "--yes"))
+    t.server.complete("q", t.server.take("q"))
+    # A worker fails a job that has this field, without running it.
+    assert t.server.redis("HEXISTS", "bull:parents:parent", "defa") == 1

@@ -136,7 +136,7 @@ pub async fn send(backend: &Guarded, plan: Plan<AddJob>) -> Result<AddReport, Ac
 fn plain_owner(prediction: &Prediction) -> Option<String> {
     let owner = prediction.held.as_ref()?.owner.as_ref()?;
     let is_plain = !owner.dedup?.replace && prediction.losses.contains(&Loss::Owner(owner.id.clone()));
-    is_plain.then(|| owner.id.clone())
+    (is_plain && !prediction.is_owner_tied).then(|| owner.id.clone())
 }
 
 /// What an add does to other work, as sentences.
@@ -173,9 +173,7 @@ impl Warnings {
         if !is_replay && takes_name_of_schedule(backend, plan).await {
             losses.push(SCHEDULE_ID.to_owned());
         }
-        if plan.prediction.has_unchecked_dependents {
-            losses.push(Consequence::UncheckedDependents.to_string());
-        }
+        losses.extend(plan.prediction.consequences.iter().map(Consequence::to_string));
         // The status and the age of the original add say nothing about a new payload.
         let status =
             if plan.has_new_payload { StatusReport::default() } else { original_status(backend, plan).await? };
@@ -320,7 +318,7 @@ pub(crate) fn expires_while_delayed(backend: &Guarded, request: &AddRequest) -> 
 /// Warns about the `repeat` option of a BullMQ job that belongs to no schedule, as after `addBulk`.
 pub(crate) fn repeat_warning(request: &AddRequest) -> Option<&'static str> {
     let warning = "The job has the `repeat` option, so a BullMQ 5 worker that takes it can start a new series of runs.";
-    (request.is_bullmq && parsed_options(request)["repeat"].is_object()).then_some(warning)
+    (request.is_bullmq && request.repeats()).then_some(warning)
 }
 
 fn parsed_options(request: &AddRequest) -> serde_json::Value {

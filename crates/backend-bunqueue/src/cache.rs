@@ -4,6 +4,7 @@
 //! reports the same state, and for at most [`CACHE_MAX_AGE`], since other fields can change without the state.
 
 use crate::bunqueue::failed_ids::FailedIds;
+use crate::bunqueue::postgres::Retried;
 use crate::bunqueue::{deferred, numbers};
 use crate::page_size::size_of_value;
 use crate::parse;
@@ -29,6 +30,7 @@ pub struct Row {
     pub has_custom_id: bool,
     /// Set if a bunqueue record has a deferred add.
     pub deferred_version: Option<String>,
+    pub(crate) retried: Retried,
     /// The size of the record that the server sent.
     pub record_bytes: usize,
     pub read_at: Instant,
@@ -43,6 +45,7 @@ impl Row {
             dedup,
             has_custom_id,
             deferred_version: deferred::version(record),
+            retried: Retried::of(record),
             record_bytes: size_of_value(record),
             read_at: Instant::now(),
         })

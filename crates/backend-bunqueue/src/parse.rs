@@ -55,6 +55,12 @@ pub(crate) fn last_state(record: &Value) -> &str {
     last_step.and_then(|step| step["state"].as_str()).unwrap_or_default()
 }
 
+/// Returns whether bunqueue has stopped recording the steps of a job.
+pub(crate) fn is_timeline_full(record: &Value) -> bool {
+    const STEPS_MAX: usize = 20;
+    record["timeline"].as_array().is_some_and(|steps| steps.len() >= STEPS_MAX)
+}
+
 /// The fields of a job record that the server sets. bunqueue stores the others as a client sent them, so they can have any type.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -32,12 +32,18 @@ impl Client {
         }
         // The server does not retry a job whose key another unfinished job owns.
         for (key, twin) in search.found().clone() {
-            if let Some(owner) = owner_id(self, queue, &key).await?
+            let reported = owner_id(self, queue, &key).await?;
+            if postgres::is_in_use(self).await? {
+                for id in reported.iter().chain([&twin]) {
+                    if postgres::read_if_owner(self, id, &key).await?.is_some() {
+                        search.refuse(key, key_taken(id));
+                        break;
+                    }
+                }
+            } else if let Some(owner) = reported
                 && (owner == twin || self.state(&owner).await?.is_some_and(JobState::is_unfinished))
             {
                 search.refuse(key, key_taken(&owner));
-            } else if postgres::is_in_use(self).await? {
-                search.refuse(key, key_taken(&twin));
             }
         }
         Ok(())

@@ -21,6 +21,11 @@ pub enum Loss {
     /// `keepLastIfActive` overwrites the deferred add that has this [`Key::deferred_version`](crate::Key::deferred_version).
     #[strum(to_string = "The add overwrites a deferred add, whose payload has not run.")]
     DeferredAdd(Option<String>),
+    /// BullMQ drops the deferred add of a key whose owner is gone.
+    #[strum(
+        to_string = "The key's owner no longer exists, so the add takes the key and deletes its deferred add, whose payload has not run."
+    )]
+    OrphanedDeferredAdd,
     /// The new job takes the ID of this finished job, which can be in another queue.
     #[strum(
         to_string = "A new job reuses the ID `{0}`, which deletes the {1} job with that ID in `{2}`. If a parent waits for that ID, the new job can unblock it."

@@ -62,6 +62,11 @@ pub enum Consequence {
         to_string = "The job's parent no longer waits for it, or can start without it. After the retry, the parent fails if it finishes before this job does."
     )]
     MayFailParent,
+    /// A retry does not save a parent that `failParentOnFailure` has marked to fail.
+    #[strum(
+        to_string = "The job's parent is already marked to fail, and the retry does not undo that. Once the parent has failed, retry it too, unless `removeOnFail` has deleted it."
+    )]
+    ParentStillFails,
     /// The search for a sibling that can start the parent early was incomplete.
     #[strum(
         to_string = "Cannot check all of the job's siblings. If one with `continueParentOnFailure` starts the parent early, the parent fails if it finishes before this job does."
@@ -111,6 +116,7 @@ impl Consequence {
                 | Consequence::LeavesDependencies
                 | Consequence::MayHaveSucceeded
                 | Consequence::MayExpire
+                | Consequence::ParentStillFails
                 | Consequence::UncheckedDependents
         )
     }
@@ -139,6 +145,7 @@ impl JobAction {
             | Consequence::MayRunWithoutChild
             | Consequence::ParentRunsTwice { .. }
             | Consequence::MayFailParent
+            | Consequence::ParentStillFails
             | Consequence::UncheckedSiblings
             | Consequence::MayHaveSucceeded
             | Consequence::MayExpire

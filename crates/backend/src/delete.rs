@@ -11,7 +11,6 @@ use crate::{
     Target,
 };
 use onceover_engine::model::key::{self, DecisionCode};
-use serde_json::Value;
 
 /// A schedule's next job is saved again if it has changed before the deletion.
 const SCHEDULE_ATTEMPTS_MAX: usize = 50;
@@ -151,8 +150,7 @@ impl Guarded {
         let decision = plan.prediction.decision;
         if !self.system().is_on_redis() {
             // An add with `repeat` replaces its series' next run if they differ. A job's dependents can finish before the add arrives.
-            let options: Value = plan.request.options.as_deref().and_then(|text| text.parse().ok()).unwrap_or_default();
-            if (options["repeat"].is_object() || decision == DecisionCode::RejectedDependents)
+            if (plan.request.repeats() || decision == DecisionCode::RejectedDependents)
                 && !plan.prediction.deletes_unfinished_work()
                 && let Some(held) = &plan.prediction.held
                 && let Some(owner) = held.owner.as_ref().filter(|owner| owner.state.is_unfinished())
@@ -161,7 +159,7 @@ impl Guarded {
             }
             // bunqueue cannot refuse to delete a failed job with the add's ID if the key has become free.
             if self.system() == System::Bunqueue
-                && decision.outcome() != key::Outcome::Created
+                && !decision.creates_work()
                 && let Some(id) = &plan.request.job.id
             {
                 let found = self.flow_nodes(std::slice::from_ref(id), 0).await?;
@@ -169,6 +167,7 @@ impl Guarded {
             }
         } else if decision.outcome() == key::Outcome::Created {
             jobs = jobs.into_iter().map(|job| with_deferred_add(job, false)).collect();
+            jobs.retain(|job| job.state != JobState::Gone);
             if let Some(leftover) = self.deferred_add_of(plan).await? {
                 jobs.push(leftover);
                 return Ok(WorkAtRisk { jobs, has_leftover: true });
@@ -186,6 +185,10 @@ impl Guarded {
 
     pub(crate) async fn send_add(&self, plan: &AddJob, at_risk: WorkAtRisk) -> Result<Option<AddResult>> {
         let WorkAtRisk { mut jobs, has_leftover } = at_risk;
+        let freed_id = self.free_job_id(&plan.prediction).await?;
+        if freed_id.is_some() {
+            jobs.retain(|job| job.state != JobState::Failed);
+        }
         if plan.request.job.replace && self.backend.keeps_former_owner().await? {
             jobs.retain(|job| !job.state.is_unfinished());
         }
@@ -228,6 +231,7 @@ impl Guarded {
         }
         saved.settle(Ok(&outcomes));
         self.finish_replace(&plan.request.queue, &mut added).await;
+        added.notes.extend(freed_id.map(|id| format!("The failed job `{id}` was deleted.")));
         Ok(Some(added))
     }
 }

@@ -88,10 +88,16 @@ impl Deletions for AddJob {
             Loss::Owner(_) | Loss::OwnerUnderRule(_) => {
                 // BullMQ also replaces a delayed job that has only reused the owner's ID.
                 let state = Some(held?.owner.as_ref()?.state).filter(|state| state.is_unfinished());
-                Some(Job { state: state.unwrap_or(JobState::Delayed), ..of_key(held?) })
+                let owner = Job { state: state.unwrap_or(JobState::Delayed), ..of_key(held?) };
+                Some(with_tie(owner, self.prediction.is_owner_tied))
             }
             Loss::DeferredAdd(_) => held.map(of_key),
             Loss::FinishedJob(id, state, queue) => Some(named_job(queue, id, *state)),
+            Loss::OrphanedDeferredAdd => {
+                let row =
+                    Job { key: self.prediction.add.key.clone(), ..named_job(&self.request.queue, "", JobState::Gone) };
+                Some(with_deferred_add(row, true))
+            }
             Loss::KeyTtl => None,
         }))
     }

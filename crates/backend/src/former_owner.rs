@@ -1,9 +1,9 @@
-//! Finishes an add with `replace` that has only taken the key. The job that held it is saved and removed like any other.
+//! Removes the jobs that an add displaces but has not deleted itself. They are saved and removed like any other.
 
 use crate::saved::ListOrder;
 use crate::{
-    AddResult, Backend, Decision, Error, ErrorKind, Guarded, Job, JobAction, JobChange, JobField, JobState, Outcome,
-    QueueName, Refusal, Result, Target,
+    AddResult, Backend, Decision, Error, ErrorKind, Guarded, Job, JobAction, JobChange, JobField, JobState, Loss,
+    Outcome, Prediction, QueueName, Refusal, Result, Target,
 };
 
 /// The removal is tried again if the job is edited or changes its state.
@@ -22,7 +22,7 @@ impl Guarded {
     pub(crate) async fn finish_replace(&self, queue: &QueueName, added: &mut AddResult) {
         for FormerOwner { id, job } in std::mem::take(&mut added.former_owners) {
             let removed = match job {
-                Ok(job) => self.remove_former_owner(queue, &job).await,
+                Ok(job) => self.remove_displaced(queue, &id, job.added_at, is_replaceable).await,
                 Err(error) => Err(error),
             };
             match removed {
@@ -42,14 +42,40 @@ impl Guarded {
         }
     }
 
-    /// Returns false if the job has started or is gone, in which case `replace` would not have deleted it either.
-    async fn remove_former_owner(&self, queue: &QueueName, owner: &Job) -> Result<bool> {
+    /// Removes the failed job whose ID an add will take after it has been deferred, and returns that ID. The server would delete the job
+    /// at a time when no copy could be saved.
+    pub(crate) async fn free_job_id(&self, prediction: &Prediction) -> Result<Option<String>> {
+        if !prediction.is_deferred() {
+            return Ok(None);
+        }
+        for loss in &prediction.losses {
+            let Loss::FinishedJob(id, JobState::Failed, queue) = loss else { continue };
+            let is_failed = |state: JobState| state == JobState::Failed;
+            return match self.remove_displaced(queue, id, prediction.finished_job_added_at, is_failed).await {
+                Ok(is_removed) => Ok(is_removed.then(|| id.clone())),
+                Err(error) => {
+                    let message = format!("Nothing was added. Cannot remove the failed job `{id}`. {}", error.message);
+                    Err(Error::new(error.kind, message))
+                }
+            };
+        }
+        Ok(None)
+    }
+
+    /// Returns false if the job is gone, or is in a state in which the add would not have deleted it either.
+    async fn remove_displaced(
+        &self,
+        queue: &QueueName,
+        id: &str,
+        added_at: Option<i64>,
+        is_deleted: fn(JobState) -> bool,
+    ) -> Result<bool> {
         let kept = |reason: String| Error::new(ErrorKind::Other, reason);
         let has_dependents = || kept("Other jobs depend on it.".to_owned());
         for _ in 0..ATTEMPTS_MAX {
-            let detail = self.read(self.backend.load_job(&queue.to_string(), &owner.id, &[JobField::Data])).await?;
-            let job = detail.map(|detail| detail.job).filter(|job| job.added_at == owner.added_at);
-            let Some(job) = job.filter(|job| job.state.is_unfinished() && job.state != JobState::Active) else {
+            let detail = self.read(self.backend.load_job(&queue.to_string(), id, &[JobField::Data])).await?;
+            let job = detail.map(|detail| detail.job).filter(|job| job.added_at == added_at);
+            let Some(job) = job.filter(|job| is_deleted(job.state)) else {
                 return Ok(false);
             };
             let links = self.job_links(std::slice::from_ref(&job), &[JobAction::Change(JobChange::Remove)]).await?;
@@ -69,4 +95,8 @@ impl Guarded {
         }
         Err(kept("The job kept changing, or the server refused to remove it.".to_owned()))
     }
+}
+
+fn is_replaceable(state: JobState) -> bool {
+    state.is_unfinished() && state != JobState::Active
 }

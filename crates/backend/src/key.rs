@@ -55,6 +55,8 @@ pub struct Key {
     pub copied: Option<Box<crate::saved::CopiedVersions>>,
     /// Whether the server frees the key on the next add, which then creates a job.
     pub heals_on_next_add: bool,
+    /// Whether Onceover's own add frees the key. It acts like the recorded version, whatever the producers use.
+    pub heals_on_own_add: bool,
     /// What `heals_on_next_add` rests on, if the result depends on the library that sends the next add.
     pub assumption: Option<Assumption>,
     /// The adds that created no job because of this owner; `None` if they were not counted.

@@ -1,8 +1,8 @@
 //! Predicts the decision for an add. Dry runs, replays, plans and `why` all use [`decide_duplicate`], which applies the engine's rule sets.
 
 use crate::{
-    AddKey, Backend, BoxFuture, Consequence, Dedup, Error, ErrorKind, Guarded, JobAction, JobChange, JobState, Key,
-    Loss, PreparedAdd, Result, System,
+    AddKey, AddRequest, Backend, BoxFuture, Consequence, Dedup, Error, ErrorKind, Guarded, Job, JobAction, JobChange,
+    JobState, Key, Loss, PreparedAdd, Result, System,
 };
 use onceover_engine::DedupDecision;
 use onceover_engine::api::effects::AddRecord;
@@ -25,8 +25,10 @@ pub struct Prediction {
     /// Whether the add would replace the key's owner if it had `replace`.
     pub can_replace: bool,
     pub losses: Vec<Loss>,
-    /// Whether the add would delete a job that has [`Consequence::UncheckedDependents`].
-    pub has_unchecked_dependents: bool,
+    /// What deleting the replaced job does to other work.
+    pub consequences: Vec<Consequence>,
+    /// Whether the replaced job has a [`Tie`](crate::saved::Tie).
+    pub is_owner_tied: bool,
     /// When the job of a [`Loss::FinishedJob`] was added.
     pub finished_job_added_at: Option<i64>,
     /// See [`PreparedAdd::record`]. It supplies the decision, and more facts for its explanation.
@@ -98,12 +100,16 @@ impl Prediction {
         self.losses.iter().any(|loss| matches!(loss, Loss::Owner(_) | Loss::OwnerUnderRule(_) | Loss::DeferredAdd(_)))
     }
 
+    pub fn is_deferred(&self) -> bool {
+        matches!(self.decision, DecisionCode::NextHeld | DecisionCode::NextUpdated)
+    }
+
     /// Returns whether the add replaces this job, or for `None` a deferred add.
     pub fn deletes_work_of(&self, job: Option<&str>) -> bool {
         self.losses.iter().any(|loss| match loss {
             Loss::Owner(id) | Loss::OwnerUnderRule(id) => job == Some(id),
             Loss::DeferredAdd(_) => job.is_none(),
-            Loss::FinishedJob(..) | Loss::KeyTtl => false,
+            Loss::FinishedJob(..) | Loss::KeyTtl | Loss::OrphanedDeferredAdd => false,
         })
     }
 
@@ -111,7 +117,7 @@ impl Prediction {
     pub fn loss_versions(&self) -> Vec<String> {
         let owner_added_at = self.held.as_ref().and_then(|key| key.owner.as_ref()?.added_at);
         let version = |loss: &Loss| match loss {
-            Loss::FinishedJob(..) => format!("{loss:?} {:?}", self.finished_job_added_at),
+            Loss::FinishedJob(..) => format!("{loss:?} {:?} {}", self.finished_job_added_at, self.is_deferred()),
             _ => format!("{loss:?} {owner_added_at:?}"),
         };
         self.losses.iter().map(version).collect()
@@ -135,7 +141,12 @@ impl Prediction {
             _ => {}
         }
         if self.decision.outcome() != Outcome::Created {
-            self.losses.retain(|loss| !matches!(loss, Loss::FinishedJob(..)));
+            // A deferred add deletes the job later, when no copy could be saved. See `Guarded::free_job_id`.
+            let is_deferred = self.is_deferred();
+            self.losses.retain(|loss| match loss {
+                Loss::FinishedJob(_, state, _) => is_deferred && *state == JobState::Failed,
+                _ => true,
+            });
         }
         self.held = Some(held);
     }
@@ -145,14 +156,13 @@ impl Guarded {
     /// Reads the job ID and the key of an add, and predicts its decision. The queue need not exist.
     pub(crate) fn predict_add<'a>(&'a self, add: &'a PreparedAdd) -> BoxFuture<'a, Result<Prediction>> {
         Box::pin(async move {
-            let id = add.request.job.id.as_deref();
             let mut prediction = Prediction {
                 add: add.key.clone(),
-                has_custom_id: id.is_some(),
+                has_custom_id: add.request.job.id.is_some(),
                 record: add.record.clone(),
                 ..Prediction::default()
             };
-            match self.complete_prediction(&add.request.queue.to_string(), id, &mut prediction).await {
+            match self.complete_prediction(&add.request, &mut prediction).await {
                 // The add will create its queue.
                 Err(error) if error.kind == ErrorKind::InvalidInput => {}
                 result => result?,
@@ -167,8 +177,9 @@ impl Guarded {
         })
     }
 
-    async fn complete_prediction(&self, queue: &str, id: Option<&str>, prediction: &mut Prediction) -> Result<()> {
-        if let Some(id) = id {
+    async fn complete_prediction(&self, request: &AddRequest, prediction: &mut Prediction) -> Result<()> {
+        let queue = &request.queue.to_string();
+        if let Some(id) = &request.job.id {
             if let Some(held) = self.job_id(queue, id).await?.filter(Key::blocks_adds) {
                 prediction.decision = DecisionCode::ExistingJobId;
                 prediction.held = Some(held);
@@ -176,7 +187,7 @@ impl Guarded {
             }
             // bunqueue's job IDs span all queues.
             if !self.system().is_on_redis()
-                && let Some(finished) = self.flow_nodes(&[id.to_owned()], 0).await?.pop()
+                && let Some(finished) = self.flow_nodes(std::slice::from_ref(id), 0).await?.pop()
                 && matches!(finished.job.state, JobState::Completed | JobState::Failed)
             {
                 prediction.losses.push(Loss::FinishedJob(id.to_owned(), finished.job.state, finished.job.queue));
@@ -194,19 +205,40 @@ impl Guarded {
             }
             held => held?,
         };
+        if let Some(stale) = held.as_ref().filter(|held| held.heals_on_own_add) {
+            prediction.losses.extend(stale.has_deferred_add.then_some(Loss::OrphanedDeferredAdd));
+            return Ok(());
+        }
         let Some(held) = held.filter(Key::blocks_adds) else { return Ok(()) };
         let system = self.policy(queue).await?.system;
-        let (owner, consequences) = self.read_owner(system, &held).await?;
+        let (owner, job, mut consequences) = self.read_owner(system, &held, prediction.add.dedup.replace).await?;
         prediction.meet_key(system, held, owner);
-        // An Onceover broker checks the dependents itself.
-        prediction.has_unchecked_dependents = self.system() == System::Bunqueue
-            && prediction.decision == DecisionCode::Replaced
-            && consequences.contains(&Consequence::UncheckedDependents);
+        if prediction.decision == DecisionCode::Replaced
+            && let Some(job) = job
+        {
+            consequences.retain(|consequence| match consequence {
+                // An Onceover broker checks the dependents itself.
+                Consequence::UncheckedDependents => self.system() == System::Bunqueue,
+                // An add with `repeat` continues the series.
+                Consequence::EndsSeries => !request.repeats(),
+                _ => false,
+            });
+            if job.state == JobState::WaitingChildren {
+                consequences.push(Consequence::LeavesDependencies);
+            }
+            prediction.consequences = consequences;
+            prediction.is_owner_tied = job.links.is_tied;
+        }
         Ok(())
     }
 
-    /// Also returns the consequences of removing the owner, if the decision needed its links.
-    async fn read_owner(&self, system: System, held: &Key) -> Result<(KeyOwner, Vec<Consequence>)> {
+    /// Also returns the owner's job and the consequences of removing it, if they were read.
+    async fn read_owner(
+        &self,
+        system: System,
+        held: &Key,
+        has_replace: bool,
+    ) -> Result<(KeyOwner, Option<Job>, Vec<Consequence>)> {
         let mut consequences = Vec::new();
         let mut found = KeyOwner {
             state: JobState::Gone,
@@ -214,19 +246,23 @@ impl Guarded {
             has_deferred_add: held.has_deferred_add,
             accepts_extend: held.accepts_extend,
         };
-        let Some(owner) = &held.owner else { return Ok((found, consequences)) };
+        let Some(owner) = &held.owner else { return Ok((found, None, consequences)) };
         found.state = owner.state;
         let may_be_awaited = !system.is_on_redis() && owner.state.is_unfinished();
         // BullMQ treats a job that has reused the owner's ID as the owner.
-        if (may_be_awaited || owner.state == JobState::OtherJob)
-            && let Some(detail) = self.job(&held.queue.to_string(), &owner.id).await?
-        {
-            found.state = detail.job.state;
-            if let Some(links) = self.job_links(&[detail.job], &[JobAction::Change(JobChange::Remove)]).await?.pop() {
+        let needs_links = may_be_awaited || owner.state == JobState::OtherJob;
+        let mut job = None;
+        if needs_links || (has_replace && owner.state == JobState::Delayed) {
+            job = self.job(&held.queue.to_string(), &owner.id).await?.map(|detail| detail.job);
+        }
+        if needs_links && let Some(job) = &job {
+            found.state = job.state;
+            let removal = [JobAction::Change(JobChange::Remove)];
+            if let Some(links) = self.job_links(std::slice::from_ref(job), &removal).await?.pop() {
                 consequences = links.consequences;
                 found.is_awaited = links.is_awaited || consequences.contains(&Consequence::LeavesParentWaiting);
             }
         }
-        Ok((found, consequences))
+        Ok((found, job, consequences))
     }
 }

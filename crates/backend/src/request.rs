@@ -59,6 +59,12 @@ impl AddRequest {
     pub fn replay_of(&self) -> Option<u64> {
         self.seq.filter(|_| self.status.is_some())
     }
+
+    /// Returns whether the add has the `repeat` option.
+    pub fn repeats(&self) -> bool {
+        let options = self.options.as_deref().and_then(|text| text.parse::<serde_json::Value>().ok());
+        options.is_some_and(|options| options["repeat"].is_object())
+    }
 }
 
 /// How an add differs from the request that it starts from.

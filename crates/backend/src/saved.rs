@@ -210,7 +210,7 @@ impl JobCopy {
             options,
             packed: request.packed,
             is_deferred_add: true,
-            owner: Some(owner.to_owned()),
+            owner: (!owner.is_empty()).then(|| owner.to_owned()),
             queued_at: i64::MAX,
             ..JobCopy::default()
         }

@@ -61,19 +61,26 @@ pub async fn read_retry_consequences(
             _ => continue,
         };
         commands.cmd("HMGET").arg(&parent.hash).arg(&["timestamp", "finishedOn"]);
+        commands.cmd("HEXISTS").arg(&parent.hash).arg("defa");
         commands.cmd("HEXISTS").arg(format!("{}:{outcomes}", parent.hash)).arg(keyspace.key(&job.id));
         commands.cmd("ZSCORE").arg(Keyspace::from(&parent.queue).key("waiting-children")).arg(&parent.id);
         children.push((job, parent, links));
     }
     let mut early_starts: HashMap<&str, Option<Consequence>> = HashMap::new();
-    for ((job, parent, links), responses) in children.into_iter().zip(query_if_any(conn, &commands).await?.chunks(3)) {
-        if !is_unfinished(&responses[0]) || number(&responses[1]) == Some(0) {
+    for ((job, parent, links), responses) in children.into_iter().zip(query_if_any(conn, &commands).await?.chunks(4)) {
+        if !is_unfinished(&responses[0]) {
+            continue;
+        }
+        if number(&responses[1]) == Some(1) {
+            links.consequences.push(Consequence::ParentStillFails);
+        }
+        if number(&responses[2]) == Some(0) {
             continue;
         }
         if job.state == JobState::Completed {
             links.consequences.push(Consequence::WithdrawsResult);
         }
-        if !is_present(&responses[2]) {
+        if !is_present(&responses[3]) {
             links.consequences.push(Consequence::MayFailParent);
             continue;
         }

@@ -162,6 +162,7 @@ pub async fn judge_orphans(conn: &Connection, keys: &mut [Key]) -> Result<(), Er
         let history = if heals { read_history(conn, &keyspace, 0).await? } else { None };
         for key in keys {
             (key.heals_on_next_add, key.assumption) = (heals, Some(assumption));
+            key.heals_on_own_add = frees && !is_bull;
             history.iter().for_each(|history| history.correct_assumption(key));
         }
     }

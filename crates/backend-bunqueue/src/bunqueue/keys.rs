@@ -85,6 +85,9 @@ impl KeyPages {
         let mut lookups = Vec::new();
         for row in &self.jobs {
             let Some(key) = &row.job.key else { continue };
+            if postgres::has_lost_key(&self.client, row).await? {
+                continue;
+            }
             // Several jobs can have the same key, but only one holds it.
             let name = (row.job.queue.clone(), key.clone());
             if !self.returned.contains(&name) && names.insert(name) {
@@ -123,7 +126,10 @@ impl KeyPages {
                 None => None,
             };
             if postgres::may_hide_owner(&self.client, owner.as_ref()).await? {
-                owner = Some(row.clone());
+                let is_newer = owner.as_ref().is_some_and(|reported| reported.job.added_at < row.job.added_at);
+                if is_newer || !may_be_owner(&self.client, owner.as_ref()).await? {
+                    owner = Some(row.clone());
+                }
             }
             if let Some(owner) = owner
                 && let Some(mut key) = held_key(&self.client, &owner, key, now).await?
@@ -142,7 +148,10 @@ impl KeyPages {
 pub async fn find(client: &Client, queue: &str, key: &str, dependencies_max: usize) -> Result<Option<Key>, Error> {
     let mut owner = read_owner(client, queue, key).await?;
     if postgres::may_hide_owner(client, owner.as_ref()).await? {
-        owner = postgres::find_owner(client, queue, key).await?;
+        match postgres::find_owner(client, queue, key).await {
+            Err(error) if error.kind == ErrorKind::TooLarge && may_be_owner(client, owner.as_ref()).await? => {}
+            found => owner = found?,
+        }
     }
     describe(client, owner, key, dependencies_max).await
 }
@@ -153,9 +162,14 @@ pub async fn find_again(client: &Client, key: &Key, dependencies_max: usize) -> 
     if let Some(previous) = &key.owner
         && postgres::may_hide_owner(client, owner.as_ref()).await?
     {
-        owner = postgres::read_if_owner(client, &previous.id, &key.key).await?;
+        owner = postgres::read_if_owner(client, &previous.id, &key.key).await?.or(owner);
     }
     describe(client, owner, &key.key, dependencies_max).await
+}
+
+async fn may_be_owner(client: &Client, reported: Option<&Row>) -> Result<bool, Error> {
+    let Some(reported) = reported else { return Ok(false) };
+    Ok(!postgres::has_lost_key(client, reported).await?)
 }
 
 async fn describe(
@@ -256,7 +270,7 @@ fn owner_request(queue: &str, key: &Value) -> Value {
 
 async fn held_key(client: &Client, owner: &Row, key: &str, now: i64) -> Result<Option<Key>, Error> {
     // The next add takes the key from a job that has finished or was drained.
-    if !owner.job.state.is_unfinished() {
+    if postgres::has_lost_key(client, owner).await? {
         return Ok(None);
     }
     let mut key = key_of_job(owner, key, now);

@@ -1,14 +1,14 @@
-//! Works around bunqueue's PostgreSQL mode. There, `GetDeduplicationJobId` returns the first job that has the key, even a finished one,
-//! and the real owner is the only unfinished job that has it.
+//! Works around bunqueue's PostgreSQL mode. There, `GetDeduplicationJobId` returns the first job that has the key, even one that has
+//! finished, or has been retried since, which does not take the key again. The real owner is the newest other job that has it.
 
 use super::numbers;
 use crate::job_search::JobSearch;
 use crate::packed::pack;
-use crate::{Client, Row, ServerKind, rate_limit};
+use crate::{Client, Row, ServerKind, parse, rate_limit};
 use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
 use onceover_backend::budget::{Backoff, ROUND_TRIP_BYTES};
 use onceover_backend::{Error, ErrorKind, JobState};
-use serde_json::json;
+use serde_json::{Value, json};
 
 const UNFINISHED: [JobState; 5] = [Waiting, Prioritized, Delayed, WaitingChildren, Active];
 const PAGE_ROWS_MAX: u64 = 256;
@@ -39,14 +39,50 @@ pub async fn is_in_use(client: &Client) -> Result<bool, Error> {
     }
 }
 
-/// Returns whether another job can hold the key for which the server has reported this owner.
-pub async fn may_hide_owner(client: &Client, reported: Option<&Row>) -> Result<bool, Error> {
-    Ok(reported.is_some_and(|row| !row.job.state.is_unfinished()) && is_in_use(client).await?)
+/// Whether a job has been retried after it had finished.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Retried {
+    No,
+    /// The timeline is full, or has a step that a retry after `Discard` shares with other changes.
+    Maybe,
+    Yes,
 }
 
-/// Reads a job again, and returns it if it holds `key`.
+impl Retried {
+    pub fn of(record: &Value) -> Retried {
+        let steps = record["timeline"].as_array().map_or(&[][..], Vec::as_slice);
+        let mut retried = if parse::is_timeline_full(record) { Retried::Maybe } else { Retried::No };
+        for [before, step] in steps.array_windows() {
+            // The step that follows a failed attempt has the number of the next one.
+            if !matches!(step["state"].as_str(), Some("waiting" | "waiting-children")) || !step["attempt"].is_null() {
+                continue;
+            }
+            if before["state"] == "failed" || before["state"] == "completed" {
+                return Retried::Yes;
+            }
+            retried = Retried::Maybe;
+        }
+        retried
+    }
+}
+
+/// Returns whether a job is known to have lost its key by finishing, even if it has been retried since.
+pub async fn has_lost_key(client: &Client, row: &Row) -> Result<bool, Error> {
+    Ok(!row.job.state.is_unfinished() || (row.retried == Retried::Yes && is_in_use(client).await?))
+}
+
+/// Returns whether another job can hold the key for which the server has reported this owner.
+pub async fn may_hide_owner(client: &Client, reported: Option<&Row>) -> Result<bool, Error> {
+    // Only the owner can have a deferred add.
+    let is_doubtful =
+        |row: &Row| !row.job.state.is_unfinished() || (row.retried != Retried::No && row.deferred_version.is_none());
+    Ok(reported.is_some_and(is_doubtful) && is_in_use(client).await?)
+}
+
+/// Reads a job again, and returns it if it has `key` and is not known to have lost it.
 pub async fn read_if_owner(client: &Client, id: &str, key: &str) -> Result<Option<Row>, Error> {
-    Ok(client.row(id).await?.filter(|row| row.job.state.is_unfinished() && row.job.key.as_deref() == Some(key)))
+    let Some(row) = client.row(id).await?.filter(|row| row.job.key.as_deref() == Some(key)) else { return Ok(None) };
+    Ok((!has_lost_key(client, &row).await?).then_some(row))
 }
 
 /// Searches the unfinished jobs, newest first, and then the active ones. Fails with [`ErrorKind::TooLarge`] if the byte budget ends the search.
@@ -79,7 +115,7 @@ async fn search(client: &Client, queue: &str, key: &str, states: &[JobState]) ->
         bytes += page.bytes;
     }
     let message = format!(
-        "Cannot tell whether key `{key}` is held. On PostgreSQL, bunqueue reports only a finished job for it, and the queue is too large \
+        "Cannot tell whether key `{key}` is held. On PostgreSQL, bunqueue reports only a finished or retried job for it, and the queue is too large \
          to search. `onceoverd keys` lists all held keys."
     );
     Err(Error::new(ErrorKind::TooLarge, message))

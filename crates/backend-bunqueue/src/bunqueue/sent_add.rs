@@ -11,9 +11,6 @@ use onceover_backend::{AddRequest, AddResult, Decision, Error, Job, JobState};
 use onceover_wire::json::to_json_value;
 use serde_json::Value;
 
-/// bunqueue records no further steps in a job's timeline.
-const TIMELINE_STEPS_MAX: usize = 20;
-
 pub struct SentAdd<'a> {
     client: &'a Client,
     request: &'a AddRequest,
@@ -131,8 +128,7 @@ fn is_same_value(sent: &Value, stored: &Value) -> bool {
 
 /// A record's `state` can be that of the job that has replaced it.
 fn may_have_failed(PackedRecord { record, .. }: &PackedRecord) -> bool {
-    let is_timeline_full = record["timeline"].as_array().is_some_and(|steps| steps.len() >= TIMELINE_STEPS_MAX);
     record["state"] == "failed"
         || parse::last_state(record) == "failed"
-        || (is_timeline_full && record["completedAt"].is_null())
+        || (parse::is_timeline_full(record) && record["completedAt"].is_null())
 }
