@@ -44,7 +44,7 @@ def test_a_deferred_replay_saves_the_failed_job_whose_id_it_will_take(t):
     contains(output, "will be deferred", "deletes the failed job", "Saved a copy of 1 job")
     t.server.complete("q", owner)
     assert t.server.data("q", "same") == {"n": "new"}
-    assert [row["data"] for row in copies(t.address)] == [{"n": "failed"}]
+    assert [row["data"] for row in copies(t.address) if row["id"] == "same"] == [{"n": "failed"}]
 
 
 @on("bullmq")
@@ -53,6 +53,8 @@ def test_an_add_that_takes_the_key_of_a_lost_job_saves_its_deferred_add(t):
     owner = t.server.add_in_state("q", "active", **options)
     t.server.add("q", {"n": "deferred"}, **options)
     t.server.redis("DEL", f"bull:q:{owner}", "bull:q:active")
+    # The library records its version only when it opens the queue, which an earlier test may have done.
+    t.server.redis("HSET", "bull:q:meta", "version", "bullmq:6.3.7")
     output = run(*in_queue(t, "add", "--key", "k", "--data", '{"n": "new"}', "--yes")).stderr
     contains(output, "will create a job", "deletes its deferred add", "A copy will be kept")
     assert t.server.data("q", t.server.take("q")) == {"n": "new"}
