@@ -39,7 +39,7 @@ class Imitation:
         elif name in ("ACK", "Cancel", "RemoveJobDeduplicationKey") and response["ok"]:
             deferred = self.fields.get(command["id"], {}).pop(DEFERRED, None)
             if deferred and name == "ACK":
-                self.push({**deferred, "cmd": "PUSH", "queue": "q"}, forward)
+                self.push({**deferred, "cmd": "PUSH", "queue": "q", "jobId": deferred["customId"]}, forward)
         elif name == "RetryDlq":
             self.owners = {key: None if job == command["jobId"] else job for key, job in self.owners.items()}
         elif name in ("GetJob", "GetJobs"):

@@ -59,3 +59,27 @@ def test_an_add_that_takes_the_key_of_a_lost_job_saves_its_deferred_add(t):
     contains(output, "will create a job", "deletes its deferred add", "A copy will be kept")
     assert t.server.data("q", t.server.take("q")) == {"n": "new"}
     assert [row["data"] for row in copies(t.address)] == [{"n": "deferred"}]
+
+
+@on("bullmq")
+def test_an_add_is_refused_if_a_leftover_deferred_add_would_overwrite_it(t):
+    options = {"deduplication": {"id": "k", "keepLastIfActive": True}}
+    owner = t.server.add_in_state("q", "active", **options)
+    t.server.add("q", {"n": "deferred"}, jobId="next", **options)
+    run(*in_queue(t, "release", "k", "--yes"))
+    command = in_queue(t, "add", "--key", "k", "--job-id", "next", "--data", '{"n": "new"}', "--yes")
+    contains(run(*command, code=1).stderr, "would overwrite this job")
+    run(*in_queue(t, "release", "k", "--drop-deferred", "--yes"))
+    run(*command)
+    t.server.complete("q", owner)
+    assert t.server.data("q", t.server.take("q")) == {"n": "new"}
+    assert [row["data"] for row in copies(t.address)] == [{"n": "deferred"}]
+
+
+@on("bullmq")
+def test_a_replace_says_that_a_parent_cannot_come_back(t):
+    t.server.add("q", jobId="parent", delay=HOUR, deduplication={"id": "k"})
+    t.server.add("children", parent={"id": "parent", "queue": "bull:q"})
+    done = run(*in_queue(t, "add", "--key", "k", "--replace", "--data", "{}", "--yes"))
+    contains(done.stderr, "cannot be brought back", "To read it")
+    assert "before you bring it back" not in done.stdout

@@ -167,6 +167,18 @@ def test_a_deferred_replay_saves_the_failed_job_whose_id_it_will_take(t):
     assert (t.server.data("q", t.server.take("q")), saved(t)) == ({"v": "new"}, {"same": "owner"})
 
 
+def test_an_undo_skips_only_the_job_whose_id_a_failed_dependency_has(t):
+    add(t, "keyed", jobId="same")
+    t.server.push({"v": "plain"})
+    output = run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr
+    t.server.push({}, jobId="same", maxAttempts=1)
+    t.server.push({}, dependsOn=["same"])
+    t.server.fail("q", t.server.take("q"))
+    owner = start_owner(t)
+    assert len(undo(output, code=3)) == 1
+    assert (t.server.state("q", "same"), deferred_value(t, owner), t.server.data("q", t.server.take("q"))) == ("failed", None, {"v": "plain"})
+
+
 def test_a_replay_does_not_reschedule_another_job(t):
     options = {"uniqueKey": "k", "dedup": {"reschedule": True}}
     first = t.server.push({}, **options)

@@ -4,6 +4,7 @@ import contextlib
 import pytest
 
 from conformance.driver_bunqueue_210 import Bunqueue210
+from conformance.drivers import HOUR
 from conformance.session import Session
 from conformance.test_new_bunqueue import add, deferred_value, saved, start_owner
 from conformance.test_postgres_keys import start_postgres
@@ -66,3 +67,17 @@ def test_a_replay_saves_the_deferred_add_of_an_owner_behind_a_retried_job(t):
     add(t, "deferred")
     contains(run(*in_queue(t, "replay", retried, "--yes")).stderr, owner, "overwrites a deferred add")
     assert (deferred_value(t, owner), saved(t)) == ("owner", {"deferred:k": "deferred"})
+
+
+def test_an_add_is_not_deferred_with_an_id_that_a_job_depends_on(t):
+    t.server.complete("q", start_owner(t, jobId="same"))
+    dependent = t.server.push({}, dependsOn=["same"], delay=HOUR)
+    owner = start_owner(t)
+    replay = in_queue(t, "replay", "same", "--yes")
+    contains(run(*replay, code=1).stderr, f"after job `{dependent}` has finished")
+    assert deferred_value(t, owner) is None
+    t.server.promote("q", dependent)
+    t.server.complete("q", t.server.take("q"))
+    run(*replay)
+    t.server.complete("q", owner)
+    assert t.server.take("q") == "same"

@@ -96,7 +96,8 @@ def test_a_retried_job_does_not_hide_the_owner(t, end):
     if end != "discarded":
         assert rows(*in_queue(t, "keys")) == []
     contains(run(*in_queue(t, "add", "--key", "k", "--data", "{}"), code=1).stderr, "will be deduplicated" if end == "discarded" else "will create")
-    owner = replace(t, "owner")
+    # The owner need not have the later creation time.
+    owner = t.server.add("q", {"v": "owner"}, key="k", timestamp=1_000)
     assert (t.server.owner("q", "k"), real_owner(t)) == (retried, owner)
     for command in [["why", "k"]] + [["keys"]] * (end != "discarded"):
         contains(run(*in_queue(t, *command, "--json")).stdout, owner)
@@ -119,6 +120,14 @@ def test_an_owner_keeps_its_key_when_it_returns_to_waiting(t, change):
     contains(run(*in_queue(t, "keys", "--json")).stdout, owner)
     run(*in_queue(t, "release", "k", "--owner", owner, "--yes"))
     assert real_owner(t) != owner
+
+
+def test_the_owner_is_kept_if_the_new_job_cannot_have_its_id(t):
+    t.server.add_in_state("q", "failed", jobId="same")
+    dependent = t.server.add("q", dependsOn=["same"])
+    owner = replace(t, "owner")
+    contains(run(*in_queue(t, *ADD, "--job-id", "same", "--yes"), code=1).stderr, dependent)
+    assert (real_owner(t), saved(t)) == (owner, [])
 
 
 def test_a_retry_names_the_hidden_owner(t):

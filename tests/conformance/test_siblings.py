@@ -48,3 +48,14 @@ def test_a_parent_that_is_marked_to_fail(t):
     t.server.complete("q", t.server.take("q"))
     # A worker fails a job that has this field, without running it.
     assert t.server.redis("HEXISTS", "bull:parents:parent", "defa") == 1
+
+
+@pytest.mark.parametrize("server", BULLMQ[1:])
+def test_a_parent_that_was_retried_first(t):
+    child = {"name": "child", "queueName": "q", "opts": {"jobId": "child", "failParentOnFailure": True}}
+    parent = {"name": "parent", "queueName": "parents", "opts": {"jobId": "parent"}, "children": [child]}
+    t.server.program.ask("flow", t.server.package, "bull", "q", tree=parent)
+    t.server.fail("q", t.server.take("q"))
+    t.server.fail("parents", t.server.take("parents"))
+    run("retry", t.address, "--queue", "parents", "parent", "--yes")
+    contains(preview(t), "no longer waits for it")

@@ -136,7 +136,7 @@ pub async fn send(backend: &Guarded, plan: Plan<AddJob>) -> Result<AddReport, Ac
 fn plain_owner(prediction: &Prediction) -> Option<String> {
     let owner = prediction.held.as_ref()?.owner.as_ref()?;
     let is_plain = !owner.dedup?.replace && prediction.losses.contains(&Loss::Owner(owner.id.clone()));
-    (is_plain && !prediction.is_owner_tied).then(|| owner.id.clone())
+    (is_plain && !prediction.tied_jobs.contains(&owner.id)).then(|| owner.id.clone())
 }
 
 /// What an add does to other work, as sentences.

@@ -1,7 +1,7 @@
 //! Finds the refusals of a server before a change is sent.
 
 use crate::bunqueue::features::{Feature, UPGRADE};
-use crate::bunqueue::{deferred, keep_last, limits};
+use crate::bunqueue::{deferred, keep_last, limits, postgres};
 use crate::{Client, Push, ServerKind};
 use onceover_backend::{Error, Intent, JobState, QueueName};
 use serde_json::{Value, json};
@@ -17,8 +17,13 @@ impl Client {
         match self.kind() {
             ServerKind::Bunqueue => {
                 limits::check(self, &push)?;
-                if is_duplicate && let Some(owner) = deferred::read_owner(self, request).await? {
-                    keep_last::check_options(self, request, &owner.record).await?;
+                if is_duplicate {
+                    let mut is_deferred = false;
+                    if let Some(owner) = deferred::read_owner(self, request).await? {
+                        keep_last::check_options(self, request, &owner.record).await?;
+                        is_deferred = keep_last::is_deferred(request, &owner.record);
+                    }
+                    postgres::check_job_id(self, request, is_deferred).await?;
                 }
                 self.check_features(request.job.id.as_deref(), &push.fields).await
             }

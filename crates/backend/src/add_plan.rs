@@ -1,10 +1,11 @@
 //! The plan of every single add: a new job, a replay, or a schedule's run. It names what the add would delete, and is not applied if the add
 //! would delete anything else.
 
+use crate::deletions::of_key;
 use crate::interrupt::shielded;
 use crate::{
-    AddEdits, AddRequest, AddResult, Backend, BoxFuture, Capability, Content, Guarded, Intent, Job, JobState, NewJob,
-    OriginalAdd, Plan, Prediction, QueueName, Refusal, Result,
+    AddEdits, AddRequest, AddResult, Backend, BoxFuture, Capability, Content, Error, Guarded, Intent, Job, JobState,
+    NewJob, OriginalAdd, Plan, Prediction, QueueName, Refusal, Result,
 };
 
 const OWNER_CHANGED: &str = "The job that holds the key or ID changed after the preview, so the add would delete work that the preview did not name. Try again, and stop the key's producers if it keeps changing.";
@@ -101,12 +102,41 @@ impl Guarded {
             let prediction = self.predict_add(&prepared).await?;
             let intent = Intent::Add { request: &prepared.request, is_duplicate: prediction.held.is_some() };
             self.check_intent(&prepared.request.queue, intent).await?;
+            self.check_deferred_ids(&prepared.request, &prediction).await?;
             let has_new_payload = edits
                 .data
                 .as_deref()
                 .is_some_and(|data| !Content::from(data).is_same_json(&base.job.data.as_str().into()));
             Ok(self.plan(AddJob { request: prepared.request, prediction, has_new_payload, selected: None }))
         })
+    }
+
+    /// Fails if a deferred add and a job would compete for the add's custom ID, so that one of them is lost.
+    async fn check_deferred_ids(&self, request: &AddRequest, prediction: &Prediction) -> Result<()> {
+        let Some(id) = &request.job.id else { return Ok(()) };
+        let deletes_failed_job =
+            prediction.losses.iter().any(|loss| matches!(loss, Loss::FinishedJob(_, JobState::Failed, _)));
+        if prediction.is_deferred()
+            && deletes_failed_job
+            && let Some(dependent) = self.dependents(std::slice::from_ref(id)).await?.concat().first()
+        {
+            let message = format!(
+                "The add would be deferred, and would then delete the failed job `{id}`, which job `{dependent}` depends on. Try again \
+                 after the key's owner has finished."
+            );
+            return Err(Error::invalid("jobId", message));
+        }
+        if let Some(key) = &prediction.leftover
+            && let Some(copy) = self.read(self.backend.read_deferred_add(&of_key(key))).await?
+            && copy.options.parse::<serde_json::Value>().is_ok_and(|options| options["jobId"] == **id)
+        {
+            let message = format!(
+                "The key has a deferred add with the same job ID, `{id}`, which would overwrite this job. First release the key and \
+                 drop its deferred add, which saves a copy."
+            );
+            return Err(Error::invalid("jobId", message));
+        }
+        Ok(())
     }
 
     /// Reads a job's current payload, if its server stores MessagePack.

@@ -84,15 +84,19 @@ impl Deletions for ReleaseKeys {
 impl Deletions for AddJob {
     fn deletions(&self) -> Rows<'_> {
         let held = self.prediction.held.as_ref();
+        let with_its_tie = |job: Job| {
+            let is_tied = self.prediction.tied_jobs.contains(&job.id);
+            with_tie(job, is_tied)
+        };
         Box::new(self.prediction.losses.iter().filter_map(move |loss| match loss {
             Loss::Owner(_) | Loss::OwnerUnderRule(_) => {
                 // BullMQ also replaces a delayed job that has only reused the owner's ID.
                 let state = Some(held?.owner.as_ref()?.state).filter(|state| state.is_unfinished());
                 let owner = Job { state: state.unwrap_or(JobState::Delayed), ..of_key(held?) };
-                Some(with_tie(owner, self.prediction.is_owner_tied))
+                Some(with_its_tie(owner))
             }
             Loss::DeferredAdd(_) => held.map(of_key),
-            Loss::FinishedJob(id, state, queue) => Some(named_job(queue, id, *state)),
+            Loss::FinishedJob(id, state, queue) => Some(with_its_tie(named_job(queue, id, *state))),
             Loss::OrphanedDeferredAdd => {
                 let row =
                     Job { key: self.prediction.add.key.clone(), ..named_job(&self.request.queue, "", JobState::Gone) };

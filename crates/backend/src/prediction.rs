@@ -20,6 +20,8 @@ pub struct Prediction {
     pub decision: DecisionCode,
     /// The held key or job ID on which the decision rests.
     pub held: Option<Key>,
+    /// The add's key, if it is free but still has a deferred add, as on BullMQ after a release.
+    pub leftover: Option<Key>,
     /// Whether the key could not be looked up. The decision then assumes that it is free.
     pub is_key_unknown: bool,
     /// Whether the add would replace the key's owner if it had `replace`.
@@ -27,8 +29,8 @@ pub struct Prediction {
     pub losses: Vec<Loss>,
     /// What deleting the replaced job does to other work.
     pub consequences: Vec<Consequence>,
-    /// Whether the replaced job has a [`Tie`](crate::saved::Tie).
-    pub is_owner_tied: bool,
+    /// The IDs of the deleted jobs that have a [`Tie`](crate::saved::Tie).
+    pub tied_jobs: Vec<String>,
     /// When the job of a [`Loss::FinishedJob`] was added.
     pub finished_job_added_at: Option<i64>,
     /// See [`PreparedAdd::record`]. It supplies the decision, and more facts for its explanation.
@@ -192,6 +194,7 @@ impl Guarded {
             {
                 prediction.losses.push(Loss::FinishedJob(id.to_owned(), finished.job.state, finished.job.queue));
                 prediction.finished_job_added_at = finished.job.added_at;
+                prediction.tied_jobs.extend(finished.job.links.is_tied.then(|| id.clone()));
             }
         }
         let Some(key) = &prediction.add.key else { return Ok(()) };
@@ -209,7 +212,11 @@ impl Guarded {
             prediction.losses.extend(stale.has_deferred_add.then_some(Loss::OrphanedDeferredAdd));
             return Ok(());
         }
-        let Some(held) = held.filter(Key::blocks_adds) else { return Ok(()) };
+        let Some(held) = held else { return Ok(()) };
+        if !held.blocks_adds() {
+            prediction.leftover = held.has_deferred_add.then_some(held);
+            return Ok(());
+        }
         let system = self.policy(queue).await?.system;
         let (owner, job, mut consequences) = self.read_owner(system, &held, prediction.add.dedup.replace).await?;
         prediction.meet_key(system, held, owner);
@@ -227,7 +234,7 @@ impl Guarded {
                 consequences.push(Consequence::LeavesDependencies);
             }
             prediction.consequences = consequences;
-            prediction.is_owner_tied = job.links.is_tied;
+            prediction.tied_jobs.extend(job.links.is_tied.then_some(job.id));
         }
         Ok(())
     }
@@ -250,17 +257,19 @@ impl Guarded {
         found.state = owner.state;
         let may_be_awaited = !system.is_on_redis() && owner.state.is_unfinished();
         // BullMQ treats a job that has reused the owner's ID as the owner.
-        let needs_links = may_be_awaited || owner.state == JobState::OtherJob;
-        let mut job = None;
-        if needs_links || (has_replace && owner.state == JobState::Delayed) {
-            job = self.job(&held.queue.to_string(), &owner.id).await?.map(|detail| detail.job);
+        let may_be_replaced = owner.state == JobState::OtherJob || (has_replace && owner.state == JobState::Delayed);
+        if !may_be_awaited && !may_be_replaced {
+            return Ok((found, None, consequences));
         }
-        if needs_links && let Some(job) = &job {
+        let mut job = self.job(&held.queue.to_string(), &owner.id).await?.map(|detail| detail.job);
+        if let Some(job) = &mut job {
             found.state = job.state;
             let removal = [JobAction::Change(JobChange::Remove)];
             if let Some(links) = self.job_links(std::slice::from_ref(job), &removal).await?.pop() {
+                job.links.is_tied |= system.is_on_redis() && links.tie().is_some();
                 consequences = links.consequences;
-                found.is_awaited = links.is_awaited || consequences.contains(&Consequence::LeavesParentWaiting);
+                found.is_awaited =
+                    may_be_awaited && (links.is_awaited || consequences.contains(&Consequence::LeavesParentWaiting));
             }
         }
         Ok((found, job, consequences))

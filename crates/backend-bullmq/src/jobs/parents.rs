@@ -64,17 +64,19 @@ pub async fn read_retry_consequences(
         commands.cmd("HEXISTS").arg(&parent.hash).arg("defa");
         commands.cmd("HEXISTS").arg(format!("{}:{outcomes}", parent.hash)).arg(keyspace.key(&job.id));
         commands.cmd("ZSCORE").arg(Keyspace::from(&parent.queue).key("waiting-children")).arg(&parent.id);
+        commands.cmd("ZSCORE").arg(format!("{}:unsuccessful", parent.hash)).arg(keyspace.key(&job.id));
         children.push((job, parent, links));
     }
     let mut early_starts: HashMap<&str, Option<Consequence>> = HashMap::new();
-    for ((job, parent, links), responses) in children.into_iter().zip(query_if_any(conn, &commands).await?.chunks(4)) {
+    for ((job, parent, links), responses) in children.into_iter().zip(query_if_any(conn, &commands).await?.chunks(5)) {
         if !is_unfinished(&responses[0]) {
             continue;
         }
         if number(&responses[1]) == Some(1) {
             links.consequences.push(Consequence::ParentStillFails);
+            continue;
         }
-        if number(&responses[2]) == Some(0) {
+        if number(&responses[2]) == Some(0) && !is_present(&responses[4]) {
             continue;
         }
         if job.state == JobState::Completed {

@@ -84,6 +84,9 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
     }
     if let Some(owner) = cancelable(deferred::read_owner(client, request)).await? {
         cancelable(keep_last::check_options(client, request, &owner.record)).await?;
+        if keep_last::is_deferred(request, &owner.record) {
+            cancelable(postgres::check_job_id(client, request, true)).await?;
+        }
         if job.keep_last && (!job.replace || keep_last::is_deferred(request, &owner.record)) {
             return keep_last::send(client, request, &owner).await;
         }

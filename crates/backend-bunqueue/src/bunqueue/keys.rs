@@ -126,8 +126,7 @@ impl KeyPages {
                 None => None,
             };
             if postgres::may_hide_owner(&self.client, owner.as_ref()).await? {
-                let is_newer = owner.as_ref().is_some_and(|reported| reported.job.added_at < row.job.added_at);
-                if is_newer || !may_be_owner(&self.client, owner.as_ref()).await? {
+                if postgres::is_certain_owner(row) || !may_be_owner(&self.client, owner.as_ref()).await? {
                     owner = Some(row.clone());
                 }
             }

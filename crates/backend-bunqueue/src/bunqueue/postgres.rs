@@ -1,5 +1,5 @@
 //! Works around bunqueue's PostgreSQL mode. There, `GetDeduplicationJobId` returns the first job that has the key, even one that has
-//! finished, or has been retried since, which does not take the key again. The real owner is the newest other job that has it.
+//! finished, or has been retried since, which does not take the key again. The real owner is the one other job that has it.
 
 use super::numbers;
 use crate::job_search::JobSearch;
@@ -7,7 +7,7 @@ use crate::packed::pack;
 use crate::{Client, Row, ServerKind, parse, rate_limit};
 use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
 use onceover_backend::budget::{Backoff, ROUND_TRIP_BYTES};
-use onceover_backend::{Error, ErrorKind, JobState};
+use onceover_backend::{AddRequest, Error, ErrorKind, JobState};
 use serde_json::{Value, json};
 
 const UNFINISHED: [JobState; 5] = [Waiting, Prioritized, Delayed, WaitingChildren, Active];
@@ -73,10 +73,12 @@ pub async fn has_lost_key(client: &Client, row: &Row) -> Result<bool, Error> {
 
 /// Returns whether another job can hold the key for which the server has reported this owner.
 pub async fn may_hide_owner(client: &Client, reported: Option<&Row>) -> Result<bool, Error> {
-    // Only the owner can have a deferred add.
-    let is_doubtful =
-        |row: &Row| !row.job.state.is_unfinished() || (row.retried != Retried::No && row.deferred_version.is_none());
-    Ok(reported.is_some_and(is_doubtful) && is_in_use(client).await?)
+    Ok(reported.is_some_and(|row| !is_certain_owner(row)) && is_in_use(client).await?)
+}
+
+/// Returns whether a job that has a key certainly holds it, unless its TTL has expired. Only an owner can have a deferred add.
+pub fn is_certain_owner(row: &Row) -> bool {
+    row.job.state.is_unfinished() && (row.retried == Retried::No || row.deferred_version.is_some())
 }
 
 /// Reads a job again, and returns it if it has `key` and is not known to have lost it.
@@ -85,38 +87,66 @@ pub async fn read_if_owner(client: &Client, id: &str, key: &str) -> Result<Optio
     Ok((!has_lost_key(client, &row).await?).then_some(row))
 }
 
-/// Searches the unfinished jobs, newest first, and then the active ones. Fails with [`ErrorKind::TooLarge`] if the byte budget ends the search.
+/// Searches the unfinished jobs, newest first, and then the active ones. Fails with [`ErrorKind::TooLarge`] if the byte budget ends the
+/// search without a candidate.
 pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Option<Row>, Error> {
-    match search(client, queue, key, &UNFINISHED).await {
-        // Behind a backlog, active jobs are the oldest ones, and an add can overwrite their deferred adds.
-        Err(error) if error.kind == ErrorKind::TooLarge => {
-            search(client, queue, key, &[Active]).await?.map(Some).ok_or(error)
-        }
-        found => found,
-    }
-}
-
-async fn search(client: &Client, queue: &str, key: &str, states: &[JobState]) -> Result<Option<Row>, Error> {
-    let mut list = JobSearch::new(client, queue, states, PAGE_ROWS_MAX);
-    let mut bytes = 0;
-    while bytes < SEARCH_BYTES_MAX && !list.cursor.may_have_gaps() {
-        let page = list.next().await?;
-        for job in &page.jobs {
-            if job["uniqueKey"] == key
-                && let Some(id) = numbers::to_text(&job["id"])
-                && let Some(owner) = read_if_owner(client, &id, key).await?
-            {
-                return Ok(Some(owner));
+    let mut candidate = None;
+    // Behind a backlog, active jobs are the oldest ones, and an add can overwrite their deferred adds.
+    for states in [&UNFINISHED[..], &[Active]] {
+        let mut list = JobSearch::new(client, queue, states, PAGE_ROWS_MAX);
+        let mut bytes = 0;
+        while bytes < SEARCH_BYTES_MAX && !list.cursor.may_have_gaps() {
+            let page = list.next().await?;
+            for job in &page.jobs {
+                if job["uniqueKey"] == key
+                    && let Some(id) = numbers::to_text(&job["id"])
+                    && let Some(row) = read_if_owner(client, &id, key).await?
+                {
+                    if is_certain_owner(&row) {
+                        return Ok(Some(row));
+                    }
+                    candidate.get_or_insert(row);
+                }
             }
+            if list.cursor.is_at_end() && states == UNFINISHED {
+                return Ok(candidate);
+            }
+            if list.cursor.is_at_end() {
+                break;
+            }
+            bytes += page.bytes;
         }
-        if list.cursor.is_at_end() {
-            return Ok(None);
-        }
-        bytes += page.bytes;
+    }
+    if candidate.is_some() {
+        return Ok(candidate);
     }
     let message = format!(
         "Cannot tell whether key `{key}` is held. On PostgreSQL, bunqueue reports only a finished or retried job for it, and the queue is too large \
          to search. `onceoverd keys` lists all held keys."
     );
     Err(Error::new(ErrorKind::TooLarge, message))
+}
+
+/// Fails if an unfinished job depends on an earlier job with an add's custom ID, which makes the server reject the add. A replacement
+/// would already have removed the key's owner by then. For a deferred add, that rejection makes the server refuse all connections.
+pub async fn check_job_id(client: &Client, request: &AddRequest, is_deferred: bool) -> Result<(), Error> {
+    let Some(id) = &request.job.id else { return Ok(()) };
+    if !(is_deferred || request.job.replace) || !is_in_use(client).await? {
+        return Ok(());
+    }
+    let message = match client.result_readers().await? {
+        Some(readers) => {
+            let Some(dependent) = readers.get(id).and_then(|jobs| jobs.first()) else { return Ok(()) };
+            format!(
+                "Job `{dependent}` depends on an earlier job with the ID `{id}`, so PostgreSQL does not allow that ID. Try again after \
+                 job `{dependent}` has finished."
+            )
+        }
+        None if is_deferred => format!(
+            "The server has too many jobs to check whether one depends on the ID `{id}`, in which case a deferred add would stop the \
+             server. Try again after the key's owner has finished."
+        ),
+        None => return Ok(()),
+    };
+    Err(Error::invalid("jobId", message))
 }
