@@ -72,6 +72,7 @@ class Imitation:
         fields = {name: add[name] for name in NEW_OPTIONS if name in add}
         fields |= {name: add[name] for name, limit in OLD_LIMITS.items() if add.get(name, 0) > limit}
         fields |= {name: add[name] for name in ("removeOnComplete", "removeOnFail") if not isinstance(add.get(name, False), bool)}
+        fields |= {"priority": add["priority"]} if isinstance(add.get("priority"), float) else {}
         return fields | {field: True for option, field in NEW_DEDUP_OPTIONS.items() if add.get("dedup", {}).get(option)}
 
 

@@ -216,9 +216,9 @@ def test_jobs_come_back_with_the_newer_options(t):
 
 
 def test_a_local_replay_leaves_out_the_options_that_the_broker_lacks(t, broker):
-    job = t.server.push({"v": 1}, removeOnFail=1, removeOnComplete={"count": 5}, weight=2, priority=7)
+    job = t.server.push({"v": 1}, removeOnFail=1, removeOnComplete={"count": 5}, weight=2, priority=7.2)
     output = run(*in_queue(t, "replay", job, "--local", "--local-port", broker.port, "--yes")).stderr
-    contains(output, "does not support", "a count or age in `removeOnFail`", "`weight`")
+    contains(output, "does not support", "a count or age in `removeOnFail`", "`weight`", "is rounded")
     with broker.connect() as wire:
         local = wire.call("PULL", queue="q")["job"]
     assert [local[name] for name in ("data", "priority", "removeOnFail", "removeOnComplete")] == [{"v": 1}, 7, False, False]

@@ -50,7 +50,7 @@ fn drop_unsupported_options(copy: &mut JobCopy) -> Vec<String> {
         dropped.push("a custom `backoff` type".to_owned());
     }
     if options.get("priority").and_then(Value::as_f64).is_some_and(|priority| priority.fract() != 0.0) {
-        dropped.push("the fraction of `priority`".to_owned());
+        dropped.push("a fractional `priority` (it is rounded)".to_owned());
     }
     copy.options = Value::Object(options).to_string();
     dropped

@@ -72,11 +72,13 @@ pub async fn read_retry_consequences(
         if !is_unfinished(&responses[0]) {
             continue;
         }
-        if number(&responses[1]) == Some(1) {
+        let is_marked_to_fail = number(&responses[1]) == Some(1);
+        if is_marked_to_fail {
             links.consequences.push(Consequence::ParentStillFails);
-            continue;
         }
-        if number(&responses[2]) == Some(0) && !is_present(&responses[4]) {
+        let has_recorded_outcome =
+            number(&responses[2]) != Some(0) || (is_present(&responses[4]) && !is_marked_to_fail);
+        if !has_recorded_outcome {
             continue;
         }
         if job.state == JobState::Completed {

@@ -84,10 +84,12 @@ pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddRes
     }
     if let Some(owner) = cancelable(deferred::read_owner(client, request)).await? {
         cancelable(keep_last::check_options(client, request, &owner.record)).await?;
-        if keep_last::is_deferred(request, &owner.record) {
-            cancelable(postgres::check_job_id(client, request, true)).await?;
+        let is_deferred = keep_last::is_deferred(request, &owner.record);
+        // The owner can also start while the add is on its way.
+        if job.keep_last {
+            cancelable(postgres::check_job_id(client, request, is_deferred)).await?;
         }
-        if job.keep_last && (!job.replace || keep_last::is_deferred(request, &owner.record)) {
+        if job.keep_last && (!job.replace || is_deferred) {
             return keep_last::send(client, request, &owner).await;
         }
     }

@@ -125,10 +125,10 @@ impl KeyPages {
                 Some(id) => self.client.row(&id).await?,
                 None => None,
             };
-            if postgres::may_hide_owner(&self.client, owner.as_ref()).await? {
-                if postgres::is_certain_owner(row) || !may_be_owner(&self.client, owner.as_ref()).await? {
-                    owner = Some(row.clone());
-                }
+            if postgres::may_hide_owner(&self.client, owner.as_ref()).await?
+                && (postgres::is_certain_owner(row) || !may_be_owner(&self.client, owner.as_ref()).await?)
+            {
+                owner = Some(row.clone());
             }
             if let Some(owner) = owner
                 && let Some(mut key) = held_key(&self.client, &owner, key, now).await?

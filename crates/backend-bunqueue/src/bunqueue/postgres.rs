@@ -108,10 +108,10 @@ pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Optio
                     candidate.get_or_insert(row);
                 }
             }
-            if list.cursor.is_at_end() && states == UNFINISHED {
-                return Ok(candidate);
-            }
             if list.cursor.is_at_end() {
+                if states == UNFINISHED {
+                    return Ok(candidate);
+                }
                 break;
             }
             bytes += page.bytes;
@@ -121,8 +121,8 @@ pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Optio
         return Ok(candidate);
     }
     let message = format!(
-        "Cannot tell whether key `{key}` is held. On PostgreSQL, bunqueue reports only a finished or retried job for it, and the queue is too large \
-         to search. `onceoverd keys` lists all held keys."
+        "Cannot tell whether key `{key}` is held. On PostgreSQL, bunqueue reports only a finished or retried job for it, and the \
+         queue is too large to search. `onceoverd keys` lists all held keys."
     );
     Err(Error::new(ErrorKind::TooLarge, message))
 }
@@ -131,7 +131,7 @@ pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Optio
 /// would already have removed the key's owner by then. For a deferred add, that rejection makes the server refuse all connections.
 pub async fn check_job_id(client: &Client, request: &AddRequest, is_deferred: bool) -> Result<(), Error> {
     let Some(id) = &request.job.id else { return Ok(()) };
-    if !(is_deferred || request.job.replace) || !is_in_use(client).await? {
+    if !(request.job.keep_last || request.job.replace) || !is_in_use(client).await? {
         return Ok(());
     }
     let message = match client.result_readers().await? {
@@ -139,7 +139,7 @@ pub async fn check_job_id(client: &Client, request: &AddRequest, is_deferred: bo
             let Some(dependent) = readers.get(id).and_then(|jobs| jobs.first()) else { return Ok(()) };
             format!(
                 "Job `{dependent}` depends on an earlier job with the ID `{id}`, so PostgreSQL does not allow that ID. Try again after \
-                 job `{dependent}` has finished."
+                 job `{dependent}` has finished or been removed."
             )
         }
         None if is_deferred => format!(
