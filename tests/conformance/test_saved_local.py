@@ -62,6 +62,16 @@ def test_an_add_without_a_preview_saves_what_it_deletes(broker, wire, sender, vi
     assert saved(broker) == [LARGE]
 
 
+def test_a_deferred_http_replay_saves_the_failed_job_whose_id_it_will_take(broker, wire):
+    for value in ("draft", LARGE):
+        wire.call("Discard", id=push(wire, value, jobId="same", **DEFERRING))
+    owner = push(wire, "owner", **DEFERRING)
+    token = wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)["token"]
+    assert Client(broker).ask("POST", "/adds/1/replay")[0] == 200
+    assert wire.call("ACK", id=owner, token=token)["ok"]
+    assert (wire.call("GetState", id="same")["state"], saved(broker)) == ("waiting", [LARGE])
+
+
 def test_failing_a_job_saves_the_jobs_with_remove_on_fail(broker, wire):
     child = push(wire, "child", parentId="pending", removeOnFail=True, failParentOnFailure=True)
     parent = push(wire, "parent", childrenIds=[child], dependsOn=[child], removeOnFail=True)

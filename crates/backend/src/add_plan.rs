@@ -180,6 +180,16 @@ impl Guarded {
         })
     }
 
+    /// Saves and removes the failed job whose ID a request will take if it is deferred. For an add that its caller sends without a plan.
+    pub async fn free_id_of_deferred_add(&self, request: &AddRequest) -> Result<()> {
+        if request.job.id.is_none() || !request.job.keep_last {
+            return Ok(());
+        }
+        let plan = self.plan_request(request, &AddEdits::default()).await?;
+        let plan = self.open(plan, Capability::Add).await?;
+        self.free_job_id(&plan.prediction).await.map(drop)
+    }
+
     async fn change_since(&self, plan: &AddJob) -> Result<Option<&'static str>> {
         if let Some((job, has_its_payload)) = &plan.selected {
             let current = self.job(&job.queue.to_string(), &job.id).await?.map(|detail| detail.job);

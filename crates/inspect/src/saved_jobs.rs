@@ -68,7 +68,7 @@ impl Inspector {
         archive.set_server(self.local_key().await?);
         Ok(AddSaver {
             broker: self.broker()?.clone(),
-            backend: self.rows()?.backend().share(),
+            backend: self.local_backend(QueueSystem::Bunqueue).await?,
             archive,
             replacing: Arc::clone(&self.saved.replacing),
         })

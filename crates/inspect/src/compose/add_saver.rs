@@ -20,6 +20,8 @@ use std::sync::Arc;
 /// How often an add is tried while other clients keep changing the work that it would delete.
 const ATTEMPTS_MAX: u32 = 100;
 
+const ID_NOT_FREED: &str = "The add was deferred, and Onceover could not free its ID. If a failed job has that ID, it will be deleted without a copy.";
+
 /// Where the copies go.
 pub struct AddSaver {
     pub broker: BrokerHandle,
@@ -56,6 +58,8 @@ impl SavingAdd {
             return Ok((send(None).await?, None));
         }
         let _replacing = replacing.lock().await;
+        let freeing = with_store(archive.clone(), backend.free_id_of_deferred_add(&self.request));
+        let is_id_at_risk = Box::pin(freeing).await.is_err();
         let mut attempts = 0;
         loop {
             attempts += 1;
@@ -71,7 +75,8 @@ impl SavingAdd {
                 Err(error) => return Ok((response, Some(error.message))),
             }
             if attempts == ATTEMPTS_MAX || json["error"] != Rejection::UnexpectedDeletion.to_string().as_str() {
-                return Ok((response, receipt_warning(&archive.receipt())));
+                let unsaved = (is_id_at_risk && json["duplicate"] == "keepLast").then(|| ID_NOT_FREED.to_owned());
+                return Ok((response, receipt_warning(&archive.receipt()).or(unsaved)));
             }
         }
     }
