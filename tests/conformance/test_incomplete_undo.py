@@ -45,10 +45,20 @@ def test_the_ui_warns_in_the_preview_and_the_result(t):
     contains(result["detail"], WARNING)
 
 
+@on("bullmq", "bunqueue")
+def test_the_list_of_the_change_warns(t):
+    change = remove_all(t, TOO_LARGE, 1)
+    contains(run("jobs", t.address, "--removed", "--change", change).stderr, WARNING)
+    assert "without a copy" not in run("jobs", t.address, "--removed").stderr
+    t.connect()
+    contains(t.rpc("jobs", removed="only", change=change)["note"], WARNING)
+
+
 @on("bullmq")
 def test_mcp_warns(t):
     change = remove_all(t, TOO_LARGE, 1)
     with Mcp("mcp", t.address, "--allow-changes", env=t.host.activity_env) as mcp:
+        contains(mcp.call("list_jobs", change=change)[1], WARNING)
         contains(mcp.call("replay_add", queue="q", change=change)[1], WARNING, "Brought back 1 job")
 
 

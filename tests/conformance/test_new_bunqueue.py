@@ -167,6 +167,25 @@ def test_a_deferred_replay_saves_the_failed_job_whose_id_it_will_take(t):
     assert (t.server.data("q", t.server.take("q")), saved(t)) == ({"v": "new"}, {"same": "owner"})
 
 
+@pytest.mark.parametrize("is_key_held", [False, True])
+def test_a_failed_job_stays_saved_if_an_owner_starts_just_before_the_replay(t, is_key_held):
+    def start_before_add(command, forward):
+        if command["cmd"] == "PUSH":
+            add(t, "next")
+            owners.append(t.server.take("q"))
+        return forward(command)
+
+    t.server.fail("q", start_owner(t, jobId="same", maxAttempts=1))
+    owners = []
+    if is_key_held:
+        add(t, "next")
+    run_through(t, start_before_add, ["replay", "same", "--data", '{"v": "new"}'], code=0)
+    [owner] = owners
+    assert (deferred_value(t, owner), saved(t)) == ("new", {})
+    t.server.complete("q", owner)
+    assert (t.server.data("q", t.server.take("q")), saved(t)) == ({"v": "new"}, {"same": "owner"})
+
+
 def test_an_undo_skips_only_the_job_whose_id_a_failed_dependency_has(t):
     add(t, "keyed", jobId="same")
     t.server.push({"v": "plain"})

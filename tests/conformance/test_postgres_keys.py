@@ -250,3 +250,15 @@ def test_a_job_whose_id_is_a_string_of_digits_is_removed(t):
     t.server.add("q", jobId="103")
     run(*in_queue(t, "remove", "103", "--yes"))
     assert t.server.state("q", "103") is None
+
+
+def test_the_preview_refuses_an_id_that_the_server_would_reject(t):
+    t.server.add("q", jobId="child")
+    parent = t.server.add("q", dependsOn=["child"])
+    t.server.fail("q", t.server.take("q"))
+    assert not t.server.wire.call("PUSH", queue="q", data={}, jobId="child")["ok"]
+    command = in_queue(t, "add", "--job-id", "child", "--data", "{}", "--yes")
+    output = run(*command, code=1).stderr
+    assert (f"Job `{parent}` depends on" in output, "unblock" in output) == (True, False)
+    run(*in_queue(t, "remove", parent, "--yes"))
+    assert rows(*command)[0]["decision"] == "created"

@@ -40,6 +40,20 @@ def fail(broker, job):
     return preview
 
 
+def replay_first_add(broker, sender):
+    """Replays it several times without a preview. Returns the run's error, or the broker's log."""
+    if sender == "http":
+        for _ in range(2):
+            assert Client(broker).ask("POST", "/adds/1/replay")[0] == 200
+        return broker.tail()
+    add = broker.rpc({"type": "draft", "seq": 1})["add"]
+    assert broker.rpc({"type": "startRun", "add": add, "times": 12, "gapMs": 0, "connections": 4})["ok"]
+    until("the run ends", lambda: not broker.rpc({"type": "run"})["run"]["going"])
+    run = broker.rpc({"type": "run"})["run"]
+    assert run["answered"] == 12
+    return run["error"] or ""
+
+
 @pytest.mark.parametrize("sender", ["http", "run"])
 @pytest.mark.parametrize("victim", ["owner", "deferred", "failed"])
 def test_an_add_without_a_preview_saves_what_it_deletes(broker, wire, sender, victim):
@@ -50,26 +64,72 @@ def test_an_add_without_a_preview_saves_what_it_deletes(broker, wire, sender, vi
             wire.call("Discard", id=job)
         elif victim == "deferred":
             wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)
-    if sender == "http":
-        for _ in range(2):
-            assert Client(broker).ask("POST", "/adds/1/replay")[0] == 200
-    else:
-        add = broker.rpc({"type": "draft", "seq": 1})["add"]
-        assert broker.rpc({"type": "startRun", "add": add, "times": 12, "gapMs": 0, "connections": 4})["ok"]
-        until("the run ends", lambda: not broker.rpc({"type": "run"})["run"]["going"])
-        run = broker.rpc({"type": "run"})["run"]
-        assert (run["answered"], run["error"]) == (12, None)
+    assert "copy" not in replay_first_add(broker, sender)
     assert saved(broker) == [LARGE]
 
 
-def test_a_deferred_http_replay_saves_the_failed_job_whose_id_it_will_take(broker, wire):
-    for value in ("draft", LARGE):
-        wire.call("Discard", id=push(wire, value, jobId="same", **DEFERRING))
+def fail_and_start_owner(wire, has_dependent):
+    """Leaves a failed job with the ID of add #1, and an active job with its key. Returns the arguments of that job's `ACK`."""
+    wire.call("Discard", id=push(wire, "draft", jobId="same", **DEFERRING))
+    push(wire, LARGE, jobId="same", **DEFERRING)
+    if has_dependent:
+        push(wire, "dependent", dependsOn=["same"])
+    wire.call("Discard", id="same")
     owner = push(wire, "owner", **DEFERRING)
-    token = wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)["token"]
-    assert Client(broker).ask("POST", "/adds/1/replay")[0] == 200
-    assert wire.call("ACK", id=owner, token=token)["ok"]
+    return {"id": owner, "token": wire.call("PULL", queue="q", owner="worker", lockTtl=HOUR)["token"]}
+
+
+@pytest.mark.parametrize("sender", ["http", "run"])
+def test_a_deferred_replay_saves_the_failed_job_whose_id_it_will_take(broker, wire, sender):
+    owner = fail_and_start_owner(wire, has_dependent=False)
+    assert "copy" not in replay_first_add(broker, sender)
+    assert wire.call("ACK", **owner)["ok"]
     assert (wire.call("GetState", id="same")["state"], saved(broker)) == ("waiting", [LARGE])
+
+
+def test_a_failed_dependency_is_listed_once_the_deferred_replay_has_deleted_it(broker, wire):
+    def listed():
+        done = run("jobs", f"bunqueue://127.0.0.1:{broker.port}", "--removed", "--json", **broker.activity_env)
+        return [row["data"] for row in map(json.loads, done.stdout.splitlines()) if row.get("saved")]
+
+    owner = fail_and_start_owner(wire, has_dependent=True)
+    assert "copy" not in replay_first_add(broker, "http")
+    with contextlib.closing(sqlite3.connect(broker.activity_env["ONCEOVER_SAVED_JOBS"], timeout=60)) as database, database:
+        database.execute("UPDATE jobs SET saved_at = saved_at - ?", [HOUR])
+    assert (wire.call("GetState", id="same")["state"], listed()) == ("failed", [])
+    assert wire.call("ACK", **owner)["ok"]
+    assert (wire.call("GetState", id="same")["state"], listed()) == ("waiting", [{"v": LARGE}])
+
+
+@pytest.mark.parametrize("remover", ["ui", "command"])
+@pytest.mark.parametrize("options", [
+    {}, DEFERRING | {"durable": True},
+    {"delay": HOUR, "priority": 3, "lifo": True, "tags": ["eu"], "timeout": 5, "backoff": {"type": "fixed", "delay": 7}, "durable": True,
+     "groupId": "g", "groupMaxSize": 5, "stackTraceLimit": 3},
+], ids=["plain", "key", "options"])
+def test_no_front_end_lists_a_job_whose_removal_did_not_arrive(broker, wire, remover, options):
+    def listed():
+        # The add log would list the job too.
+        if remover == "ui":
+            return len(run("jobs", address, "--removed", "--change", change, "--json", **broker.activity_env).stdout.splitlines())
+        return len(broker.rpc({"type": "jobs", "removed": "only", "change": change, "limit": 10})["rows"])
+
+    address = f"bunqueue://127.0.0.1:{broker.port}"
+    options = options | {"jobId": "same", "timestamp": broker.now()}
+    push(wire, LARGE, **options)
+    if remover == "ui":
+        removal = {"action": "remove", "jobs": {"by": "ids", "ids": ["same"]}}
+        assert broker.rpc({"type": "bulkJobs", **removal, "plan": broker.rpc({"type": "jobsPreview", **removal})["plan"]})["ok"]
+    else:
+        run("remove", address, "--queue", "q", "same", "--yes", **broker.activity_env)
+    with contextlib.closing(sqlite3.connect(broker.activity_env["ONCEOVER_SAVED_JOBS"], timeout=60)) as database, database:
+        [(change,)] = database.execute("SELECT change FROM jobs")
+        database.execute("INSERT INTO unconfirmed SELECT number, number, 'sent' FROM jobs")
+    push(wire, LARGE, **options)
+    assert listed() == 0
+    wire.call("Cancel", id="same")
+    push(wire, LARGE, **options, maxAttempts=9)
+    assert listed() == 1
 
 
 def test_failing_a_job_saves_the_jobs_with_remove_on_fail(broker, wire):

@@ -321,6 +321,11 @@ impl Writer for BullMq {
         copies::read_deferred_add(&self.servers, owner).await
     }
 
+    async fn deferred_ids(&self, queue: &QueueName) -> Result<Vec<onceover_backend::DeferredId>, Error> {
+        let keyspace = keyspace::Keyspace::from(queue);
+        keys::deferred_ids::find(&self.servers.for_queue(&keyspace).await?, &keyspace).await
+    }
+
     fn request_of_copy(&self, copy: &JobCopy, _now: i64) -> Result<AddRequest, Error> {
         Ok(copies::request(copy))
     }

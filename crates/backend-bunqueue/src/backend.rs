@@ -290,8 +290,19 @@ impl Writer for BrokerBackend {
         self.client.read_deferred_add(owner).await
     }
 
+    async fn deferred_ids(&self, queue: &QueueName) -> Result<Vec<onceover_backend::DeferredId>, Error> {
+        bunqueue::deferred_ids::find(&self.client, &queue.name).await
+    }
+
     fn request_of_copy(&self, copy: &JobCopy, now: i64) -> Result<AddRequest, Error> {
         Ok(Push::request_of_copy(copy, now))
+    }
+
+    fn have_same_options(&self, a: &JobCopy, b: &JobCopy) -> bool {
+        match self.client.kind() {
+            ServerKind::Onceover => Push::have_same_options(a, b),
+            ServerKind::Bunqueue => a.options == b.options,
+        }
     }
 
     fn forget_links(&self) {

@@ -30,6 +30,8 @@ pub struct Row {
     pub has_custom_id: bool,
     /// Set if a bunqueue record has a deferred add.
     pub deferred_version: Option<String>,
+    /// The custom ID of that add.
+    pub(crate) deferred_id: Option<String>,
     pub(crate) retried: Retried,
     /// The size of the record that the server sent.
     pub record_bytes: usize,
@@ -45,6 +47,7 @@ impl Row {
             dedup,
             has_custom_id,
             deferred_version: deferred::version(record),
+            deferred_id: numbers::to_text(&record[deferred::FIELD]["customId"]),
             retried: Retried::of(record),
             record_bytes: size_of_value(record),
             read_at: Instant::now(),

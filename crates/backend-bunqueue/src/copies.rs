@@ -30,6 +30,8 @@ const TIE_FIELDS: [&str; 9] = [
 /// The fields of a record that a copy has, besides [`replay::OPTIONS`].
 const COPIED_FIELDS: [&str; 4] = ["data", "createdAt", "runAt", "backoffConfig"];
 
+const STACK_TRACE_LIMIT_DEFAULT: u64 = 10;
+
 /// Returns the [`JobCopy::version`] of a response to `GetJob`.
 pub(crate) fn version(record: &Value) -> String {
     let mut hasher = DefaultHasher::new();
@@ -68,6 +70,21 @@ impl Push {
             fields.insert("delay".to_owned(), (due_at - now).into());
         }
         Push { fields: fields.into(), data: copy.packed.clone() }.into_original().request
+    }
+
+    /// Compares two copies from an Onceover broker. Its own UI leaves out the default options, which its job records have.
+    pub fn have_same_options(a: &JobCopy, b: &JobCopy) -> bool {
+        let decode = |copy: &JobCopy| {
+            let mut push = Push { data: None, ..Push::from(&Push::request_of_copy(copy, i64::MAX)) };
+            push.fields["queue"] = "any".into();
+            // A record always has the first of these, and never the second.
+            if push.fields["stackTraceLimit"] == STACK_TRACE_LIMIT_DEFAULT {
+                push.fields["stackTraceLimit"] = Value::Null;
+            }
+            push.fields["groupMaxSize"] = Value::Null;
+            push.decode().ok().map(|add| (add.spec, add.custom_id, add.dedup_key))
+        };
+        a.options == b.options || decode(a).is_some_and(|decoded| Some(decoded) == decode(b))
     }
 }
 

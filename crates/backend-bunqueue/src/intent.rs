@@ -24,6 +24,8 @@ impl Client {
                         is_deferred = keep_last::is_deferred(request, &owner.record);
                     }
                     postgres::check_job_id(self, request, is_deferred).await?;
+                } else {
+                    postgres::check_waiting_parents(self, request).await?;
                 }
                 self.check_features(request.job.id.as_deref(), &push.fields).await
             }

@@ -290,6 +290,11 @@ pub(crate) fn state_names(state: JobState) -> Vec<&'static str> {
     if state == JobState::Waiting { vec!["waiting", "paused"] } else { vec![state.as_str()] }
 }
 
+/// Returns whether a response to `GetJobCounts` has jobs in a state.
+pub(crate) fn has_jobs(counts: &Value, state: JobState) -> bool {
+    state_names(state).into_iter().any(|name| counts[name] != 0)
+}
+
 fn page_request(ListId { queue, state, is_oldest_first }: &ListId, offset: u64, limit: u64) -> Value {
     let states = state_names(*state);
     json!({ "cmd": "GetJobs", "queue": queue, "state": states, "offset": offset, "limit": limit, "asc": is_oldest_first })

@@ -1,7 +1,6 @@
 //! The plan of every single add: a new job, a replay, or a schedule's run. It names what the add would delete, and is not applied if the add
 //! would delete anything else.
 
-use crate::deletions::of_key;
 use crate::interrupt::shielded;
 use crate::{
     AddEdits, AddRequest, AddResult, Backend, BoxFuture, Capability, Content, Error, Guarded, Intent, Job, JobState,
@@ -102,7 +101,7 @@ impl Guarded {
             let prediction = self.predict_add(&prepared).await?;
             let intent = Intent::Add { request: &prepared.request, is_duplicate: prediction.held.is_some() };
             self.check_intent(&prepared.request.queue, intent).await?;
-            self.check_deferred_ids(&prepared.request, &prediction).await?;
+            self.check_custom_id(&prepared.request, &prediction).await?;
             let has_new_payload = edits
                 .data
                 .as_deref()
@@ -111,9 +110,13 @@ impl Guarded {
         })
     }
 
-    /// Fails if a deferred add and a job would compete for the add's custom ID, so that one of them is lost.
-    async fn check_deferred_ids(&self, request: &AddRequest, prediction: &Prediction) -> Result<()> {
+    /// Fails if the add and other work would compete for its custom ID, so that one of them is lost.
+    async fn check_custom_id(&self, request: &AddRequest, prediction: &Prediction) -> Result<()> {
         let Some(id) = &request.job.id else { return Ok(()) };
+        if prediction.meets_generated_id {
+            let message = format!("The server has generated the ID `{id}` for an unfinished job. Use another ID.");
+            return Err(Error::invalid("jobId", message));
+        }
         let deletes_failed_job =
             prediction.losses.iter().any(|loss| matches!(loss, Loss::FinishedJob(_, JobState::Failed, _)));
         if prediction.is_deferred()
@@ -126,17 +129,7 @@ impl Guarded {
             );
             return Err(Error::invalid("jobId", message));
         }
-        if let Some(key) = &prediction.leftover
-            && let Some(copy) = self.read(self.backend.read_deferred_add(&of_key(key))).await?
-            && copy.options.parse::<serde_json::Value>().is_ok_and(|options| options["jobId"] == **id)
-        {
-            let message = format!(
-                "The key has a deferred add with the same job ID, `{id}`, which would overwrite this job. First release the key and \
-                 drop its deferred add, which saves a copy."
-            );
-            return Err(Error::invalid("jobId", message));
-        }
-        Ok(())
+        self.check_deferred_adds(request, prediction).await
     }
 
     /// Reads a job's current payload, if its server stores MessagePack.
@@ -198,6 +191,9 @@ impl Guarded {
             {
                 return Ok(Some("The job was edited or removed after it was loaded."));
             }
+        }
+        if self.competing_deferred_add(&plan.request, &plan.prediction).await?.is_some() {
+            return Ok(Some("A deferred add now has the same job ID. Try again to see its key."));
         }
         // The queue's rule or library may have changed too.
         let prepared = self.read(self.backend.prepare_add(&plan.request, &AddEdits::default())).await?;

@@ -38,7 +38,8 @@ impl Guarded {
             let job = Job { queue: self.queue_of_copy(&copy.job.queue), ..copy.job.clone() };
             if !copy.is_deferred_add {
                 let Some(current) = self.read_copy(&job).await? else { return Ok(CopyMatch::Absent) };
-                let has_other_options = current.options != copy.options && !self.has_unique_id(&current);
+                let has_other_options =
+                    !self.backend.have_same_options(&current, copy) && !self.has_unique_id(&current);
                 return Ok(match self.match_copy(&job, &current) {
                     CopyMatch::Same if has_other_options => CopyMatch::Ambiguous,
                     found => found,
@@ -51,7 +52,8 @@ impl Guarded {
             };
             let Some(key) = key.filter(|key| key.has_deferred_add) else { return Ok(CopyMatch::Absent) };
             let deferred = self.read(self.backend.read_deferred_add(&crate::deletions::of_key(&key))).await?;
-            let is_same = deferred.is_some_and(|now| now.job.may_have_work_of(&job) && now.options == copy.options);
+            let is_same = deferred
+                .is_some_and(|now| now.job.may_have_work_of(&job) && self.backend.have_same_options(&now, copy));
             Ok(if is_same { CopyMatch::Same } else { CopyMatch::Absent })
         })
     }

@@ -157,8 +157,9 @@ impl Guarded {
             {
                 jobs.push(Job { state: owner.state, ..of_key(held) });
             }
-            // bunqueue cannot refuse to delete a failed job with the add's ID if the key has become free.
-            if self.system() == System::Bunqueue
+            // bunqueue cannot refuse to delete a failed job with the add's ID if the key has become free. No server can refuse that for a
+            // deferred add.
+            if (self.system() == System::Bunqueue || plan.prediction.add.dedup.keep_last)
                 && !decision.creates_work()
                 && let Some(id) = &plan.request.job.id
             {
@@ -206,7 +207,7 @@ impl Guarded {
         let had_deferred_add = jobs.iter().any(|job| job.id == added.job && job.links.has_deferred_add);
         added.overwrote_deferred_add = added.decision == Decision::DeferredUpdated
             || (added.decision == Decision::Deferred && had_deferred_add && self.system() == System::Onceover);
-        let mut outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome_of_add(job, &added)).collect();
+        let mut outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome_of_add(job, &added, &saved)).collect();
         if let Some(leftover) = leftover
             && let Ok(remaining) = self.read(self.backend.read_deferred_add(&leftover)).await
         {
@@ -243,10 +244,11 @@ pub(crate) struct WorkAtRisk {
     has_leftover: bool,
 }
 
-fn outcome_of_add(job: &Job, added: &AddResult) -> Outcome {
+fn outcome_of_add(job: &Job, added: &AddResult, saved: &Saved) -> Outcome {
     match (job.state, &added.decision) {
         (JobState::Gone, _) if added.overwrote_deferred_add => Outcome::Applied,
         (JobState::Failed, Decision::Created | Decision::Replaced) => Outcome::Applied,
+        (JobState::Failed, Decision::Deferred | Decision::DeferredUpdated) => saved.defer_deletion(job, &added.job),
         _ if added.replaced.as_ref() == Some(&job.id) => Outcome::Applied,
         (_, Decision::Replaced) if added.replaced.is_none() => Outcome::Applied,
         (_, Decision::Unknown) => Outcome::Unknown(String::new()),

@@ -48,6 +48,7 @@ pub struct Guarded {
     /// Set for a Redis database of the local server.
     pub(crate) local_system: Option<crate::QueueSystem>,
     pub(crate) last_twin: Mutex<Option<crate::twins::CachedTwin>>,
+    pub(crate) last_deferred_ids: Mutex<Option<crate::deferred_ids::LastSearch>>,
     pub(crate) counter: Option<Arc<ChangeCounter>>,
 }
 
@@ -65,6 +66,7 @@ impl Guarded {
             local_system: None,
             counter: None,
             last_twin: Mutex::default(),
+            last_deferred_ids: Mutex::default(),
         }
     }
 

@@ -284,8 +284,16 @@ impl Writer for Labeled {
         Ok(self.inner.read_deferred_add(&owner.unlabeled()).await?.labeled(self.system))
     }
 
+    async fn deferred_ids(&self, queue: &QueueName) -> Result<Vec<crate::DeferredId>> {
+        self.inner.deferred_ids(&queue.unlabeled()).await
+    }
+
     fn request_of_copy(&self, copy: &JobCopy, now: i64) -> Result<AddRequest> {
         self.inner.request_of_copy(copy, now)
+    }
+
+    fn have_same_options(&self, a: &JobCopy, b: &JobCopy) -> bool {
+        self.inner.have_same_options(a, b)
     }
 
     fn forget_links(&self) {

@@ -1,8 +1,8 @@
 //! Predicts the decision for an add. Dry runs, replays, plans and `why` all use [`decide_duplicate`], which applies the engine's rule sets.
 
 use crate::{
-    AddKey, AddRequest, Backend, BoxFuture, Consequence, Dedup, Error, ErrorKind, Guarded, Job, JobAction, JobChange,
-    JobState, Key, Loss, PreparedAdd, Result, System,
+    AddKey, AddRequest, Backend, BoxFuture, Consequence, Dedup, Error, ErrorKind, FlowNode, Guarded, Job, JobAction,
+    JobChange, JobState, Key, Loss, PreparedAdd, Result, System,
 };
 use onceover_engine::DedupDecision;
 use onceover_engine::api::effects::AddRecord;
@@ -22,6 +22,8 @@ pub struct Prediction {
     pub held: Option<Key>,
     /// The add's key, if it is free but still has a deferred add, as on BullMQ after a release.
     pub leftover: Option<Key>,
+    /// Whether an unfinished bunqueue job has the add's custom ID as its generated ID. Older servers would overwrite that job.
+    pub meets_generated_id: bool,
     /// Whether the key could not be looked up. The decision then assumes that it is free.
     pub is_key_unknown: bool,
     /// Whether the add would replace the key's owner if it had `replace`.
@@ -189,12 +191,15 @@ impl Guarded {
             }
             // bunqueue's job IDs span all queues.
             if !self.system().is_on_redis()
-                && let Some(finished) = self.flow_nodes(std::slice::from_ref(id), 0).await?.pop()
-                && matches!(finished.job.state, JobState::Completed | JobState::Failed)
+                && let Some(FlowNode { job, .. }) = self.flow_nodes(std::slice::from_ref(id), 0).await?.pop()
             {
-                prediction.losses.push(Loss::FinishedJob(id.to_owned(), finished.job.state, finished.job.queue));
-                prediction.finished_job_added_at = finished.job.added_at;
-                prediction.tied_jobs.extend(finished.job.links.is_tied.then(|| id.clone()));
+                if matches!(job.state, JobState::Completed | JobState::Failed) {
+                    prediction.losses.push(Loss::FinishedJob(id.to_owned(), job.state, job.queue));
+                    prediction.finished_job_added_at = job.added_at;
+                    prediction.tied_jobs.extend(job.links.is_tied.then(|| id.clone()));
+                } else if self.system() == System::Bunqueue {
+                    prediction.meets_generated_id = job.links.has_generated_id == Some(true);
+                }
             }
         }
         let Some(key) = &prediction.add.key else { return Ok(()) };

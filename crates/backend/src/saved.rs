@@ -69,6 +69,9 @@ pub trait CopyStore: Send + Sync {
     /// Overwrites the copy that this change has saved of `job`. An error counts as a removed job without a copy.
     fn amend(&self, job: &Job, copy: Result<JobCopy, String>);
 
+    /// Sets the [`JobCopy::owner`] of this change's copy of a failed job, so that the copy outlasts any check that finds the job.
+    fn record_owner(&self, failed: &Job, owner: &str);
+
     /// Records that a removal has deleted a version of `job` that its last check had not seen.
     fn record_changed(&self, job: &Job);
 
@@ -124,7 +127,8 @@ pub struct JobCopy {
     /// What keeps the job from being added to its server on its own.
     pub tie: Option<Tie>,
     pub is_deferred_add: bool,
-    /// The ID of the job that a deferred add was waiting for. Copies from before format 4 lack it.
+    /// The ID of the job that a deferred add was waiting for. Copies from before format 4 lack it. For a failed job, the ID of the job
+    /// whose deferred add will delete it.
     pub owner: Option<String>,
     /// See [`AddRequest::is_bullmq`].
     pub is_bullmq: bool,

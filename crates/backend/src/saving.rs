@@ -45,6 +45,14 @@ impl Saved {
         }
     }
 
+    /// Returns the outcome of a failed job whose ID a deferred add will take. The server deletes it once `owner` has finished.
+    pub fn defer_deletion(&self, failed: &Job, owner: &str) -> Outcome {
+        if let Some(store) = self.store.as_ref().filter(|store| store.retention().is_some()) {
+            store.record_owner(failed, owner);
+        }
+        Outcome::Unknown(String::new())
+    }
+
     /// Deletes the copies, because their removal was not applied.
     pub fn discard(self) {
         if let Some(store) = self.store {

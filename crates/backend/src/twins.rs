@@ -4,6 +4,7 @@
 //! retried the job. No server has an index of such jobs, so a backend reads the queue's unfinished jobs.
 
 use crate::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_JOBS, TWIN_SEARCH_TIME};
+use crate::deferred_ids::DeferredIds;
 use crate::{
     Backend, Consequence, ErrorKind, Guarded, Instant, Job, JobAction, JobChange, JobLinks, JobState, Key, QueueName,
     Result, System, format_bytes,
@@ -139,9 +140,19 @@ pub(crate) struct Twins {
     searches: HashMap<QueueName, TwinSearch>,
     /// The waiting parents of each job, by its queue and ID.
     parents: HashMap<(QueueName, String), Vec<WaitingParent>>,
+    /// Empty unless a retry can make the server drop a deferred add.
+    deferred_ids: HashMap<QueueName, DeferredIds>,
 }
 
 impl Twins {
+    /// Refuses the retry of a job whose custom ID a deferred add will need.
+    fn check_id(&self, job: &Job, links: &mut JobLinks) {
+        let Some(found) = self.deferred_ids.get(&job.queue) else { return };
+        if let Some(deferred) = found.iter().find(|deferred| deferred.id == job.id) {
+            links.unsupported.push((RETRY, deferred.refusal(false)));
+        }
+    }
+
     /// Adds what the search found out about a job's key to the job's links.
     fn check_key(&self, job: &Job, links: &mut JobLinks) {
         let Some((search, key)) = self.searches.get(&job.queue).zip(job.key.as_ref()) else { return };
@@ -182,6 +193,11 @@ impl Guarded {
         for job in jobs {
             if let Some(key) = &job.key {
                 twins.searches.entry(job.queue.clone()).or_default().missing.insert(key.clone());
+            }
+            // BullMQ overwrites a job whether or not it has been retried.
+            let has_custom_id = self.system() == System::Bunqueue && job.links.has_generated_id != Some(true);
+            if has_custom_id && !twins.deferred_ids.contains_key(&job.queue) {
+                twins.deferred_ids.insert(job.queue.clone(), self.deferred_ids(&job.queue).await?);
             }
             if job.state == JobState::Failed {
                 failed.push(Job { queue: job.queue.clone(), id: job.id.clone(), ..Job::default() });
@@ -254,6 +270,7 @@ impl Guarded {
     pub(crate) async fn links_with(&self, twins: &Twins, action: JobAction, jobs: &[Job]) -> Result<Vec<JobLinks>> {
         let mut links = if jobs.is_empty() { Vec::new() } else { self.job_links(jobs, &[action]).await? };
         for (job, links) in jobs.iter().zip(&mut links) {
+            twins.check_id(job, links);
             twins.check_key(job, links);
             twins.check_parents(job, links);
         }

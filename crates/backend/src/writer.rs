@@ -2,9 +2,9 @@
 
 use crate::saved::{CopyRead, JobCopy};
 use crate::{
-    AddEdits, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, IdentityCheck, Intent, Job, JobChange,
-    Key, ListedJob, ListedSchedule, LogSelection, OriginalAdd, Outcome, PreparedAdd, Purge, QueueName, Result,
-    SetKeyTtl, Target, async_trait,
+    AddEdits, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, DeferredId, IdentityCheck, Intent, Job,
+    JobChange, Key, ListedJob, ListedSchedule, LogSelection, OriginalAdd, Outcome, PreparedAdd, Purge, QueueName,
+    Result, SetKeyTtl, Target, async_trait,
 };
 use std::sync::Arc;
 
@@ -46,6 +46,12 @@ pub trait Writer: Backend {
         Err(self.capabilities().unsupported(Capability::Replay))
     }
 
+    /// Searches for the deferred adds that would compete with a job of this queue for its custom ID. The search is bounded, so it can miss
+    /// some on a large server. Changes nothing.
+    async fn deferred_ids(&self, _queue: &QueueName) -> Result<Vec<DeferredId>> {
+        Ok(Vec::new())
+    }
+
     /// Returns the jobs that [`Writer::delete_schedule`] would delete. Changes nothing.
     async fn next_runs(&self, _queue: &QueueName, _id: &str) -> Result<Vec<Job>> {
         Ok(Vec::new())
@@ -54,6 +60,11 @@ pub trait Writer: Backend {
     /// See [`Guarded::request_of_copy`](crate::Guarded::request_of_copy), which sets the queue.
     fn request_of_copy(&self, _copy: &JobCopy, _now: i64) -> Result<AddRequest> {
         Err(self.capabilities().unsupported(Capability::Replay))
+    }
+
+    /// Returns whether two copies have the same options, even if different front ends have saved them.
+    fn have_same_options(&self, a: &JobCopy, b: &JobCopy) -> bool {
+        a.options == b.options
     }
 
     /// Fails if the server is known to refuse a change, for example because the credentials allow only reading. Changes nothing.

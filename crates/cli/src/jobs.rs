@@ -8,6 +8,7 @@ use crate::{CHANGED, note};
 use onceover_actions::jobs::not_found;
 use onceover_actions::queue_name;
 use onceover_actions::saved::suggest_other_address;
+use onceover_actions::saved::text::unsaved_note;
 use onceover_activity::saved::Archive;
 use onceover_args::jobs::{JobsOptions, SearchText};
 use onceover_args::saved::RemovedJob;
@@ -131,6 +132,11 @@ pub async fn list(
         note(format!(
             "To bring back the jobs of the latest listed removal that can be undone{secret}:\n  {command}\nFor one job, {one_job}. `onceoverd activity` lists the other changes."
         ));
+    }
+    if let Some(change) = &change
+        && let Some(warning) = unsaved_note(archive, change)?
+    {
+        terminal::warn(&warning);
     }
     if has_gone {
         note(GONE_JOB);

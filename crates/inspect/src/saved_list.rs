@@ -42,6 +42,8 @@ struct Found {
     last_change: Option<String>,
     can_bring_back: Option<bool>,
     missing_copies: Option<String>,
+    /// See [`saved::text::unsaved_note`].
+    unsaved: Option<String>,
     overlap: Arc<Overlap>,
 }
 
@@ -81,7 +83,7 @@ impl<'a> SavedSource<'a> {
                 page.next = None;
                 page.counted = true;
             }
-            page.note = joined(page.note.take().into_iter().chain(note));
+            page.note = joined(page.note.take().into_iter().chain(note).chain(found.unsaved));
             page.counted &= found.total.is_some();
             page.total += found.total.unwrap_or(found.rows.len() as u64);
             page.next = found.next.map(|number| format!("{PREFIX}{number}")).or(page.next);
@@ -115,6 +117,9 @@ impl<'a> SavedSource<'a> {
                 let undoable = self.archive.last_undoable_change(&selection).map_err(storage)?;
                 found.can_bring_back = Some(undoable.is_some());
                 found.last_change = undoable.or_else(|| Some(newest.change.clone()));
+            }
+            if let Some(change) = &selection.change {
+                found.unsaved = saved::text::unsaved_note(self.archive, change)?;
             }
             self.read_rows(query, &selection, &mut found).await?;
         }

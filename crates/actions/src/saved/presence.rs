@@ -98,6 +98,9 @@ pub(super) async fn is_missing(copies: &Copies, saved: &SavedJob) -> Result<bool
 /// Returns the ID of the job that a deferred add was waiting for, if that job has not finished. A search by key can miss it, because
 /// bunqueue can erase a released key from its job.
 pub(super) async fn unfinished_owner(backend: &Guarded, saved: &SavedJob) -> Result<Option<String>> {
+    if !saved.copy.is_deferred_add {
+        return Ok(None);
+    }
     let Some(id) = &saved.copy.owner else { return Ok(None) };
     let removed = &saved.copy.job;
     let found = match backend.job(&backend.queue_of_copy(&removed.queue).to_string(), id).await {

@@ -123,10 +123,10 @@ pub fn older_copies(archive: &Archive, selection: &Selection) -> Result<Option<S
     Ok(reused.map(|text| text + " The newest copy is selected. To select another, also pass its change."))
 }
 
-/// Says that the undo of a whole change lacks the jobs that have no copy.
-pub(super) fn unsaved_note(archive: &Archive, change: &str) -> Result<Option<String>> {
+/// Says that the list and the undo of a whole change lack the jobs that have no copy.
+pub fn unsaved_note(archive: &Archive, change: &str) -> Result<Option<String>> {
     let jobs = archive.count_unsaved(change).map_err(storage)?;
-    let note = format!("The removal also deleted {} without a copy, so this undo is incomplete.", plural(jobs, "job"));
+    let note = format!("The removal also deleted {} without a copy, so its undo is incomplete.", plural(jobs, "job"));
     Ok((jobs > 0).then_some(note))
 }
 
@@ -146,7 +146,7 @@ pub fn replayed(saved: &SavedJob) -> Option<String> {
     match (&saved.replayed_as, saved.replays) {
         (_, 0) => None,
         _ if saved.was_deferred() => {
-            Some("The job was already brought back as a deferred add, which a later add can overwrite.".to_owned())
+            Some("The job was already brought back as a deferred add, which a later add can overwrite or the server can still reject.".to_owned())
         }
         (Some(job), _) => Some(format!("The job was already brought back as job {}.", code(job))),
         (None, _) => Some("The job may already have been brought back, but that add was not confirmed.".to_owned()),

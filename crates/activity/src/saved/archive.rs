@@ -342,6 +342,14 @@ impl CopyStore for Archive {
         }
     }
 
+    fn record_owner(&self, failed: &Job, owner: &str) {
+        // The condition on `queue` lets SQLite use the index.
+        let update = "UPDATE jobs SET owner = ? WHERE queue IN (SELECT number FROM queues) AND id = ? AND change = ?";
+        let values = (owner, &failed.id, &self.change);
+        // After an error, the copy is an ordinary unconfirmed one.
+        let _ = self.write(|connection| Ok(connection.execute(update, values)?));
+    }
+
     fn record_changed(&self, job: &Job) {
         self.receipt.lock().changed_late.push(job.id.clone());
     }

@@ -113,6 +113,10 @@ impl Selection {
             return "FALSE".to_owned();
         }
         if found == CopyMatch::Same {
+            // A deferred add can delete a failed job at any later time.
+            if !job.copy.is_deferred_add && job.copy.owner.is_some() {
+                return "FALSE".to_owned();
+            }
             // A purge saves each batch during the previous one.
             return format!("saved_at < {now} - {}", 2 * CALL_TIMEOUT.as_millis());
         }

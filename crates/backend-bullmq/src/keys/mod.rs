@@ -2,6 +2,7 @@
 
 pub mod blockers;
 pub mod bull_job_ids;
+pub mod deferred_ids;
 pub mod duplicates;
 pub mod event_scan;
 pub mod key_changes;
@@ -14,3 +15,4 @@ pub mod renewals;
 pub mod reused_owner;
 pub mod stored_ids;
 pub mod twins;
+pub mod unfinished;

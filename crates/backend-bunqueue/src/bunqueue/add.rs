@@ -141,6 +141,12 @@ async fn send_unchanged(client: &Client, request: &AddRequest) -> Result<Option<
     if added.decision != Decision::Created {
         if job.key.is_none() {
             added.decision = Decision::ExistingJobId;
+        } else if job.keep_last
+            // The key was free at the last check. The add has been applied, so a failed read must not become its result.
+            && let Ok(Some(record)) = client.record(&added.job).await
+            && keep_last::is_stored_in(&Push::from(request), &record)
+        {
+            added.decision = Decision::Deferred;
         } else if job.extend && job.ttl_ms > Some(0) {
             added.decision = Decision::Extended;
         }

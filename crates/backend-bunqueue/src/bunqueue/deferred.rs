@@ -17,7 +17,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 /// The field of a job record that has the deferred add.
 pub const FIELD: &str = "deduplicationNextJob";
 
-fn is_supported(client: &Client) -> bool {
+pub fn is_supported(client: &Client) -> bool {
     client.kind() == ServerKind::Bunqueue && !client.lacks(Feature::DeferredAdds)
 }
 

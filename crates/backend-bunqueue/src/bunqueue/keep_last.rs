@@ -94,6 +94,6 @@ pub async fn send(client: &Client, request: &AddRequest, owner: &PackedRecord) -
 }
 
 /// Returns whether the deferred add in a job's record has the name and payload of `push`.
-fn is_stored_in(push: &Push, record: &Value) -> bool {
+pub fn is_stored_in(push: &Push, record: &Value) -> bool {
     record[deferred::FIELD].is_object() && !has_other_work(push, &record[deferred::FIELD])
 }

@@ -3,6 +3,7 @@
 
 use super::features::{Feature, UPGRADE};
 use super::{numbers, postgres};
+use crate::job_list::has_jobs;
 use crate::packed::pack;
 use crate::push::Push;
 use crate::{Client, DEPENDENCIES_MAX, JobList, Row, refresh_limit};
@@ -72,9 +73,7 @@ impl KeyPages {
         let Some(queue) = queues.front() else { return Ok(false) };
         let counts = self.client.job_counts(&queue.name).await?;
         // One request for several states can make bunqueue load every job before the page from its database.
-        let has_jobs =
-            |state: &JobState| counts[state.as_str()] != 0 || (*state == JobState::Waiting && counts["paused"] != 0);
-        let states = JobState::LISTED.into_iter().filter(|state| state.is_unfinished()).filter(has_jobs);
+        let states = JobState::LISTED.into_iter().filter(|state| state.is_unfinished() && has_jobs(&counts, *state));
         self.lists = states.map(|state| JobList::new(self.client.clone(), queue.name.clone(), state, true)).collect();
         queues.pop_front();
         Ok(true)

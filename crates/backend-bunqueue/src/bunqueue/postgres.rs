@@ -137,10 +137,7 @@ pub async fn check_job_id(client: &Client, request: &AddRequest, is_deferred: bo
     let message = match client.result_readers().await? {
         Some(readers) => {
             let Some(dependent) = readers.get(id).and_then(|jobs| jobs.first()) else { return Ok(()) };
-            format!(
-                "Job `{dependent}` depends on an earlier job with the ID `{id}`, so PostgreSQL does not allow that ID. Try again after \
-                 job `{dependent}` has finished or been removed."
-            )
+            dependent_refusal(dependent, id)
         }
         None if is_deferred => format!(
             "The server has too many jobs to check whether one depends on the ID `{id}`, in which case a deferred add would stop the \
@@ -149,4 +146,23 @@ pub async fn check_job_id(client: &Client, request: &AddRequest, is_deferred: bo
         None => return Ok(()),
     };
     Err(Error::invalid("jobId", message))
+}
+
+/// Works like [`check_job_id`] for an add whose rejection is harmless, so only the waiting parents are searched.
+pub async fn check_waiting_parents(client: &Client, request: &AddRequest) -> Result<(), Error> {
+    let Some(id) = &request.job.id else { return Ok(()) };
+    if !is_in_use(client).await? || client.state(id).await?.is_none() {
+        return Ok(());
+    }
+    match client.dependents(std::slice::from_ref(id)).await?.concat().first() {
+        Some(dependent) => Err(Error::invalid("jobId", dependent_refusal(dependent, id))),
+        None => Ok(()),
+    }
+}
+
+fn dependent_refusal(dependent: &str, id: &str) -> String {
+    format!(
+        "Job `{dependent}` depends on an earlier job with the ID `{id}`, so PostgreSQL does not allow that ID. Try again after job \
+         `{dependent}` has finished or been removed."
+    )
 }

@@ -1,7 +1,7 @@
 //! Sends an add, and finds out whether it created a job, because bunqueue responds with only a job ID.
 
 use super::add::{may_delete, read_job};
-use super::last_read;
+use super::{keep_last, last_read, numbers};
 use crate::packed::PackedRecord;
 use crate::response::Response;
 use crate::{Client, Push, checked, parse};
@@ -58,12 +58,13 @@ impl<'a> SentAdd<'a> {
     pub async fn into_result(self, id: String, was_seen: bool) -> AddResult {
         // The add has been applied, so a failed read must not become its result.
         let record = self.client.record(&id).await.ok().flatten().unwrap_or_default();
-        let mut is_new = self.is_recent(&id, &record, was_seen);
+        let mut is_new = self.is_recent(&id, &record, was_seen) && !self.has_other_id(&id, &record);
         let mut notes = Vec::new();
-        if is_new && self.can_be_duplicate() && has_other_work(&Push::from(self.request), &record) {
+        let push = Push::from(self.request);
+        if is_new && self.can_be_duplicate() && has_other_work(&push, &record) {
             let may_be_edited =
                 record["timeline"].as_array().into_iter().flatten().any(|step| step["state"] == "active");
-            if may_be_edited {
+            if may_be_edited && !keep_last::is_stored_in(&push, &record) {
                 notes.push(format!(
                     "Job `{id}` already has another payload. If its worker did not edit it, this add was a duplicate."
                 ));
@@ -73,6 +74,12 @@ impl<'a> SentAdd<'a> {
         }
         let decision = if is_new { Decision::Created } else { Decision::ExistingKey };
         AddResult { late_copy: self.into_late_copy().await, notes, ..AddResult::new(decision, id) }
+    }
+
+    /// Returns whether a job lacks the add's custom ID.
+    fn has_other_id(&self, id: &str, record: &Value) -> bool {
+        let Some(custom) = self.request.job.id.as_deref().filter(|custom| !custom.is_empty()) else { return false };
+        custom != id && numbers::to_text(&record["customId"]).as_deref() != Some(custom)
     }
 
     fn can_be_duplicate(&self) -> bool {

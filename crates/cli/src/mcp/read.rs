@@ -8,6 +8,7 @@ use crate::mcp::{McpServer, suggest};
 use crate::search::{self, JobMatcher};
 use crate::{check, queues, why};
 use onceover_actions::jobs;
+use onceover_actions::saved::text::unsaved_note;
 use onceover_args::check::CheckOptions;
 use onceover_args::choice::parse_state;
 use onceover_args::jobs::SearchText;
@@ -207,7 +208,12 @@ impl McpServer {
         };
         let queue = args.queue.as_deref();
         let jobs = matcher.list_any(&self.backend, &self.archive, queue, query, change.clone()).await;
-        let text = list(jobs.map_err(error_message)?, args.range, |_: &Job| true, write).await?;
+        let mut text = list(jobs.map_err(error_message)?, args.range, |_: &Job| true, write).await?;
+        if let Some(change) = &change
+            && let Some(warning) = unsaved_note(&self.archive, change).map_err(error_message)?
+        {
+            text += &format!("\n{warning}");
+        }
         Ok(crate::removed::explain_change(&self.archive, queue, change).map_err(error_message)?.unwrap_or(text))
     }
 

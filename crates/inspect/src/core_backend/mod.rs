@@ -205,6 +205,10 @@ impl Writer for CoreBackend {
         Ok(onceover_backend_bunqueue::Push::request_of_copy(copy, now))
     }
 
+    fn have_same_options(&self, a: &JobCopy, b: &JobCopy) -> bool {
+        onceover_backend_bunqueue::Push::have_same_options(a, b)
+    }
+
     fn identity(&self) -> Arc<IdentityCheck> {
         Arc::default()
     }

@@ -1,0 +1,112 @@
+"""No add or retry takes the custom ID of a deferred add, because BullMQ and bunqueue would later lose one of the two payloads."""
+import pytest
+
+from conformance.driver_bunqueue_210 import SERVERS as NEW_BUNQUEUE
+from conformance.drivers import HOUR, BullMq
+from conformance.test_new_bunqueue import add, start_owner
+from conformance.test_saved_jobs import SERVERS, copies, in_queue, on, run, undo
+from kit.assertions import contains
+from kit.prompt import Prompt
+
+pytestmark = pytest.mark.usefixtures("shared_files")
+AFFECTED = {"bullmq": SERVERS["bullmq"], "bunqueue": NEW_BUNQUEUE["sqlite"]}
+on_affected = pytest.mark.parametrize("server", AFFECTED.values(), ids=AFFECTED)
+on_bunqueue = pytest.mark.parametrize("server", NEW_BUNQUEUE.values(), ids=NEW_BUNQUEUE)
+ADD = ("add", "--job-id", "next", "--data", '{"n": "new"}')
+REFUSAL = "has a deferred add with the same job ID"
+
+
+def defer(t, queue="q", **owner_options):
+    """Defers an add with the ID `next`, and returns the owner of its key."""
+    options = {"uniqueKey": "k", "dedup": {"keepLastIfActive": True}}
+    if isinstance(t.server, BullMq):
+        options = {"deduplication": {"id": "k", "keepLastIfActive": True}}
+    owner = t.server.add_in_state(queue, "active", **options, **owner_options)
+    t.server.add(queue, {"n": "deferred"}, jobId="next", **options)
+    return owner
+
+
+@on_affected
+@pytest.mark.parametrize("key", [[], ["--key", "other"]], ids=["no key", "other key"])
+def test_an_add_is_refused_until_the_deferred_add_is_saved(t, key):
+    owner = defer(t)
+    command = in_queue(t, *ADD, *key, "--yes")
+    contains(run(*command, code=1).stderr, f"Key `k` {REFUSAL}")
+    run(*in_queue(t, "release", "k", "--drop-deferred", "--yes"))
+    run(*command)
+    t.server.complete("q", owner)
+    assert t.server.data("q", t.server.take("q")) == {"n": "new"}
+    assert [row["data"] for row in copies(t.address)] == [{"n": "deferred"}]
+
+
+@on_affected
+def test_another_id_and_the_same_key_are_allowed(t):
+    owner = defer(t)
+    run(*in_queue(t, "add", "--job-id", "other", "--data", "{}", "--delay", "1h", "--yes"))
+    output = run(*in_queue(t, "replay", owner, "--yes")).stderr
+    undo(output)
+    t.server.complete("q", owner)
+    assert (t.server.take("q"), t.server.data("q", "next")) == ("next", {"n": "deferred"})
+
+
+@on_affected
+def test_the_deferred_add_of_a_job_that_waits_for_its_retry_is_found(t):
+    if isinstance(t.server, BullMq):
+        owner = defer(t, attempts=2, backoff=HOUR)
+    else:
+        owner = start_owner(t, maxAttempts=2, backoff=HOUR)
+        add(t, "deferred", jobId="next")
+    t.server.fail("q", owner)
+    assert t.server.state("q", owner) == "delayed"
+    contains(run(*in_queue(t, *ADD, "--yes"), code=1).stderr, REFUSAL)
+
+
+@on_affected
+def test_an_undo_skips_only_the_job_with_that_id(t):
+    for name in ("next", "other"):
+        t.server.add("q", {"n": name}, jobId=name)
+    output = run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr
+    owner = defer(t)
+    assert [row["job"] for row in undo(output, code=3)] == ["other"]
+    t.server.complete("q", owner)
+    assert t.server.data("q", "next") == {"n": "deferred"}
+
+
+@on_affected
+def test_an_add_that_is_deferred_during_the_prompt_is_found(t):
+    prompt = Prompt(*in_queue(t, *ADD))
+    defer(t)
+    code, _, output = prompt.confirm()
+    contains(output, "A deferred add now has the same job ID")
+    assert (code, t.server.state("q", "next")) == (3, None)
+
+
+@on_bunqueue
+def test_a_deferred_add_in_another_queue_is_found(t):
+    defer(t, "mail")
+    contains(run(*in_queue(t, *ADD, "--yes"), code=1).stderr, f"Key `k` in `mail` {REFUSAL}")
+
+
+@on_bunqueue
+def test_a_retry_skips_the_job_with_that_id(t):
+    for name in ("next", "other"):
+        t.server.add_in_state("q", "failed", jobId=name)
+    defer(t)
+    contains(" ".join(run(*in_queue(t, "retry", "next", "--yes"), code=3).stderr.split()), REFUSAL)
+    run(*in_queue(t, "retry", "other", "--yes"))
+    assert [t.server.state("q", name) for name in ("next", "other")] == ["failed", "waiting"]
+
+
+@on("onceover")
+def test_a_broker_keeps_both_payloads(t):
+    owner = defer(t)
+    run(*in_queue(t, *ADD, "--yes"))
+    t.server.complete("q", owner)
+    assert sorted(t.server.data("q", t.server.take("q"))["n"] for _ in range(2)) == ["deferred", "new"]
+
+
+@on("bunqueue")
+def test_an_add_cannot_take_a_generated_id(t):
+    job = t.server.add("q", {"n": "first"})
+    contains(run(*in_queue(t, "add", "--job-id", job, "--data", "{}", "--yes"), code=1).stderr, "has generated the ID")
+    assert t.server.data("q", job) == {"n": "first"}
