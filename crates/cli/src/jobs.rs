@@ -126,12 +126,7 @@ pub async fn list(
         terminal::print_table(["ID", "QUEUE", "NAME", "STATE", time, "ERROR OR PAYLOAD"], rows);
     }
     if !json && let Some(command) = removals.undo_command(backend, archive, address).await? {
-        let secret = crate::secret_note(address);
-        let one_job =
-            if archive.assumes_same_server() { "add --removed ID" } else { "pass --removed ID instead of --change" };
-        note(format!(
-            "To bring back the jobs of the latest listed removal that can be undone{secret}:\n  {command}\nFor one job, {one_job}. `onceoverd activity` lists the other changes."
-        ));
+        note_undo(archive, address, &command);
     }
     if let Some(change) = &change
         && let Some(warning) = unsaved_note(archive, change)?
@@ -162,6 +157,15 @@ pub async fn list(
         note(format!("More than {limit} {matches}. Raise --limit to see more, or narrow the search with --find."));
     }
     Ok(pages.finish())
+}
+
+fn note_undo(archive: &Archive, address: &ServerUrl, command: &str) {
+    let secret = crate::secret_note(address);
+    let one_job =
+        if archive.assumes_same_server() { "add --removed ID" } else { "pass --removed ID instead of --change" };
+    note(format!(
+        "To bring back the jobs of the latest listed removal that can be undone{secret}:\n  {command}\nFor one job, {one_job}. `onceoverd activity` lists the other changes."
+    ));
 }
 
 /// Explains an empty result if the words of `--find` include one of the UI's filters.
