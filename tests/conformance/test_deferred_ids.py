@@ -97,6 +97,35 @@ def test_a_retry_skips_the_job_with_that_id(t):
     assert [t.server.state("q", name) for name in ("next", "other")] == ["failed", "waiting"]
 
 
+@on("bullmq")
+def test_a_job_that_would_be_overwritten_is_not_retried(t):
+    defer(t)
+    t.server.add_in_state("q", "failed", jobId="next")
+    contains(" ".join(run(*in_queue(t, "retry", "next", "--yes"), code=3).stderr.split()), "would overwrite this job")
+    run(*in_queue(t, "release", "k", "--drop-deferred", "--yes"))
+    run(*in_queue(t, "retry", "next", "--yes"))
+    assert (t.server.take("q"), [row["data"] for row in copies(t.address)]) == ("next", [{"n": "deferred"}])
+
+
+@on("bullmq")
+@pytest.mark.parametrize("command", ["LPUSH", "RPUSH"])
+def test_an_owner_at_either_end_of_a_backlog_is_found(t, command):
+    t.server.fail("q", defer(t, attempts=2))
+    t.server.redis(command, "bull:q:wait", *range(1_000, 2_100))
+    contains(run(*in_queue(t, *ADD, "--yes"), code=1).stderr, REFUSAL)
+
+
+@on("onceover")
+def test_the_preview_of_an_undo_skips_the_second_job_with_one_id(t):
+    t.server.add("q", jobId="next", uniqueKey="k", dedup={"keepLastIfActive": True})
+    removal = run(*in_queue(t, "remove", "next", "--yes")).stderr
+    t.server.add_in_state("q", "failed", data={"n": "failed"}, jobId="next")
+    defer(t)
+    undo(removal)
+    change = next(row["saved"]["change"] for row in copies(t.address) if row["id"] == "deferred:k")
+    contains(run(*in_queue(t, "replay", "--change", change), code=1).stderr, "An earlier job of this change has the same ID", "Bring back 1 job?")
+
+
 @on("onceover")
 def test_a_broker_keeps_both_payloads(t):
     owner = defer(t)

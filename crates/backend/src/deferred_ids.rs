@@ -36,7 +36,7 @@ impl DeferredId {
             if is_on_redis { "would overwrite this job" } else { "could be dropped as a duplicate of this job" };
         format!(
             "Key `{key}`{queue} has a deferred add with the same job ID, `{id}`, which {effect}. First release that key and drop its \
-             deferred add, which saves a copy."
+             deferred add (`onceoverd release --drop-deferred`), which saves a copy."
         )
     }
 }

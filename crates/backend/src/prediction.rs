@@ -1,8 +1,8 @@
 //! Predicts the decision for an add. Dry runs, replays, plans and `why` all use [`decide_duplicate`], which applies the engine's rule sets.
 
 use crate::{
-    AddKey, AddRequest, Backend, BoxFuture, Consequence, Dedup, Error, ErrorKind, FlowNode, Guarded, Job, JobAction,
-    JobChange, JobState, Key, Loss, PreparedAdd, Result, System,
+    AddKey, AddRequest, Backend, BoxFuture, Consequence, Dedup, Error, ErrorKind, Guarded, Job, JobAction, JobChange,
+    JobState, Key, Loss, PreparedAdd, Result, System,
 };
 use onceover_engine::DedupDecision;
 use onceover_engine::api::effects::AddRecord;
@@ -184,15 +184,20 @@ impl Guarded {
     async fn complete_prediction(&self, request: &AddRequest, prediction: &mut Prediction) -> Result<()> {
         let queue = &request.queue.to_string();
         if let Some(id) = &request.job.id {
-            if let Some(held) = self.job_id(queue, id).await?.filter(Key::blocks_adds) {
+            // bunqueue's job IDs span all queues.
+            let mut same_id = None;
+            if !self.system().is_on_redis() {
+                same_id = self.flow_nodes(std::slice::from_ref(id), 0).await?.pop().map(|node| node.job);
+            }
+            // Each request counts toward bunqueue's rate limit.
+            let is_free =
+                self.system() == System::Bunqueue && same_id.as_ref().is_some_and(|job| !job.state.is_unfinished());
+            if !is_free && let Some(held) = self.job_id(queue, id).await?.filter(Key::blocks_adds) {
                 prediction.decision = DecisionCode::ExistingJobId;
                 prediction.held = Some(held);
                 return Ok(());
             }
-            // bunqueue's job IDs span all queues.
-            if !self.system().is_on_redis()
-                && let Some(FlowNode { job, .. }) = self.flow_nodes(std::slice::from_ref(id), 0).await?.pop()
-            {
+            if let Some(job) = same_id {
                 if matches!(job.state, JobState::Completed | JobState::Failed) {
                     prediction.losses.push(Loss::FinishedJob(id.to_owned(), job.state, job.queue));
                     prediction.finished_job_added_at = job.added_at;

@@ -140,16 +140,16 @@ pub(crate) struct Twins {
     searches: HashMap<QueueName, TwinSearch>,
     /// The waiting parents of each job, by its queue and ID.
     parents: HashMap<(QueueName, String), Vec<WaitingParent>>,
-    /// Empty unless a retry can make the server drop a deferred add.
+    /// Has only the queues of jobs with custom IDs.
     deferred_ids: HashMap<QueueName, DeferredIds>,
 }
 
 impl Twins {
     /// Refuses the retry of a job whose custom ID a deferred add will need.
-    fn check_id(&self, job: &Job, links: &mut JobLinks) {
+    fn check_id(&self, job: &Job, is_on_redis: bool, links: &mut JobLinks) {
         let Some(found) = self.deferred_ids.get(&job.queue) else { return };
         if let Some(deferred) = found.iter().find(|deferred| deferred.id == job.id) {
-            links.unsupported.push((RETRY, deferred.refusal(false)));
+            links.unsupported.push((RETRY, deferred.refusal(is_on_redis)));
         }
     }
 
@@ -194,8 +194,9 @@ impl Guarded {
             if let Some(key) = &job.key {
                 twins.searches.entry(job.queue.clone()).or_default().missing.insert(key.clone());
             }
-            // BullMQ overwrites a job whether or not it has been retried.
-            let has_custom_id = self.system() == System::Bunqueue && job.links.has_generated_id != Some(true);
+            // BullMQ does not allow an integer as a custom ID.
+            let is_numbered = self.system().is_on_redis() && job.id.parse::<u64>().is_ok();
+            let has_custom_id = !is_numbered && job.links.has_generated_id != Some(true);
             if has_custom_id && !twins.deferred_ids.contains_key(&job.queue) {
                 twins.deferred_ids.insert(job.queue.clone(), self.deferred_ids(&job.queue).await?);
             }
@@ -270,7 +271,7 @@ impl Guarded {
     pub(crate) async fn links_with(&self, twins: &Twins, action: JobAction, jobs: &[Job]) -> Result<Vec<JobLinks>> {
         let mut links = if jobs.is_empty() { Vec::new() } else { self.job_links(jobs, &[action]).await? };
         for (job, links) in jobs.iter().zip(&mut links) {
-            twins.check_id(job, links);
+            twins.check_id(job, self.system().is_on_redis(), links);
             twins.check_key(job, links);
             twins.check_parents(job, links);
         }

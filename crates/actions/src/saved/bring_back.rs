@@ -12,7 +12,7 @@ use onceover_backend::budget::BATCH_SIZE;
 use onceover_backend::saved::Tie;
 use onceover_backend::{
     AddEdits, AddJob, AddRequest, Backend, BoxFuture, Error, ErrorKind, Guarded, Job, JobState, QueueName, Result,
-    System,
+    System, hash_of,
 };
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::decision::predicted_sentences;
@@ -39,6 +39,8 @@ const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is 
     payload may be newer.";
 const SAME_KEY: &str =
     "An earlier job of this change has the same key. The copy is kept. Bring it back on its own once the key is free";
+const SAME_ID: &str =
+    "An earlier job of this change has the same ID. The copy is kept. Bring it back on its own once that ID is free";
 const OLDER_PAYLOAD: &str =
     "The copy is kept. Bringing it back on its own would make its older payload the last to run.";
 const IS_OLDER: &str = "This job has the older payload, and can run after the newer one or in its place.";
@@ -101,6 +103,8 @@ struct QueueFacts {
     now: i64,
     originals: OriginalAdds,
     planned_keys: HashSet<String>,
+    /// The hashes of the custom IDs of the planned adds.
+    planned_ids: HashSet<u64>,
     /// Whether the server has passed the checks of one add.
     accepts_adds: bool,
 }
@@ -109,6 +113,20 @@ impl QueueFacts {
     async fn read(backend: &Guarded, queue: &QueueName) -> Result<QueueFacts> {
         let now = backend.now().await?;
         Ok(QueueFacts { now, originals: OriginalAdds::read(backend, queue).await?, ..QueueFacts::default() })
+    }
+
+    /// Records the key and custom ID of an add, or says which of them an earlier add of the plan has.
+    fn reserve(&mut self, plan: &AddJob) -> Result<(), &'static str> {
+        let key = &plan.prediction.add.key;
+        let id = plan.request.job.id.as_ref().map(hash_of);
+        if key.as_ref().is_some_and(|key| self.planned_keys.contains(key)) {
+            return Err(SAME_KEY);
+        }
+        if id.is_some_and(|id| !self.planned_ids.insert(id)) {
+            return Err(SAME_ID);
+        }
+        self.planned_keys.extend(key.clone());
+        Ok(())
     }
 }
 
@@ -322,11 +340,9 @@ impl BringBack {
             self.skipped.add("duplicate", saved, format!("{} {STILL_HELD}", predicted_sentences(&plan.prediction)));
             return Ok(false);
         }
-        if let Some(key) = &plan.prediction.add.key
-            && !facts.planned_keys.insert(key.clone())
-        {
-            let reason = format!("{SAME_KEY}: on the Removed tab, or with `{}`.", text::selection(saved));
-            self.skipped.add("same key", saved, reason);
+        if let Err(conflict) = facts.reserve(plan) {
+            let reason = format!("{conflict}: on the Removed tab, or with `{}`.", text::selection(saved));
+            self.skipped.add(conflict, saved, reason);
             return Ok(false);
         }
         if let Some(later) = later {

@@ -1,7 +1,7 @@
 //! Finds the job IDs of a queue's deferred adds. BullMQ keeps no index of them, but each waits for a job that is active or was retried,
-//! which is therefore usually at the start of its collection.
+//! which is therefore usually near one end of its collection.
 
-use crate::keys::unfinished::{self, CHUNK_SIZE, COMMAND_BYTES};
+use crate::keys::unfinished::{self, CHUNK_SIZE, COLLECTIONS, COMMAND_BYTES};
 use crate::layout::fields::{self, Selection};
 use crate::layout::flavor;
 use crate::transport::connection::Connection;
@@ -9,14 +9,24 @@ use crate::transport::keyspace::{Flavor, Keyspace};
 use crate::transport::value::{list, number, text};
 use onceover_backend::budget::batches;
 use onceover_backend::{DeferredId, Error};
-use redis::Pipeline;
+use redis::{Pipeline, cmd};
+use std::collections::BTreeSet;
 
 /// The deferred adds of longer keys are not found.
 const KEY_BYTES_MAX: usize = 1024;
 
 pub async fn find(conn: &Connection, keyspace: &Keyspace) -> Result<Vec<DeferredId>, Error> {
     let chunks = unfinished::first_chunks(conn, keyspace).await?.chunks;
-    let ids: Vec<String> = chunks.iter().flat_map(list).filter_map(text).collect();
+    let mut ids = BTreeSet::new();
+    for ((name, command, _), first) in COLLECTIONS.into_iter().zip(&chunks) {
+        ids.extend(list(first).iter().filter_map(text));
+        if list(first).len() == CHUNK_SIZE {
+            let last =
+                conn.query_one(cmd(command).arg(keyspace.key(name)).arg(-CHUNK_SIZE.cast_signed()).arg(-1)).await?;
+            ids.extend(list(&last).iter().filter_map(text));
+        }
+    }
+    let ids = Vec::from_iter(ids);
     // Bull has no deferred adds.
     if ids.is_empty() || flavor::of(conn, keyspace).await? == Flavor::Bull {
         return Ok(Vec::new());

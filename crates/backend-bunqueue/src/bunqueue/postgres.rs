@@ -162,7 +162,7 @@ pub async fn check_waiting_parents(client: &Client, request: &AddRequest) -> Res
 
 fn dependent_refusal(dependent: &str, id: &str) -> String {
     format!(
-        "Job `{dependent}` depends on an earlier job with the ID `{id}`, so PostgreSQL does not allow that ID. Try again after job \
-         `{dependent}` has finished or been removed."
+        "Job `{dependent}` depends on an earlier job with the ID `{id}`, so PostgreSQL does not allow that ID. If job `{id}` has failed, \
+         retry it instead. Otherwise try again after job `{dependent}` has finished or been removed."
     )
 }
