@@ -40,7 +40,10 @@
     if (status?.allowed === false) throw new Error(status.reason ?? 'This action is not available right now.');
     // For bunqueue, this change has no plan. The broker refuses it unless the job's worker is still disconnected.
     if (action === 'return' && !route.place.at && !isBullMq(row.queue)) return { job: row };
-    const { sample, plan, note, copies } = await ask({ type: 'jobsPreview', action, jobs: { by: 'ids', ids: [id] } });
+    const planned = await ask({ type: 'jobsPreview', action, jobs: { by: 'ids', ids: [id] } });
+    const { sample, plan, note, copies, possible } = planned;
+    // Some refusals need a search of the queue, which only a plan makes.
+    if (possible === 0 && note) throw new Error(note);
     return { job: sample[0] ?? row, plan, note, copies };
   }
 

@@ -94,6 +94,20 @@ it('a letter asks whether to retry, Enter does it, and the focus is back in the 
   await waitFor(() => expect(document.activeElement).toBe(table));
 });
 
+it('does not offer a retry that its plan would skip', async () => {
+  const failed = jobRow({ state: 'failed', finishedAt: NOW - 5000 });
+  const note = '1 job will be skipped: A deferred add has its ID.';
+  host.handlers.jobs = () => jobsPage([failed]);
+  host.handlers.job = () => jobDetail(failed);
+  host.handlers.jobsPreview = () => jobsPreview([failed], { possible: 0, note });
+  const { user } = await open();
+  screen.getByTestId('jobs.table').focus();
+  await user.keyboard('{Home}r');
+  expect((await screen.findByTestId('jobs.retry.refusal')).textContent).toBe(note);
+  await user.click(screen.getByTestId('jobs.retry.confirm'));
+  expect(host.sent('retryJob')).toEqual([]);
+});
+
 it('counts the matches of a filter on the selected tab only', async () => {
   location.hash = '#/jobs?state=failed&q=timeout';
   const page = jobsPage([waiting], { total: 200 });
