@@ -14,6 +14,7 @@ on_affected = pytest.mark.parametrize("server", AFFECTED.values(), ids=AFFECTED)
 on_bunqueue = pytest.mark.parametrize("server", NEW_BUNQUEUE.values(), ids=NEW_BUNQUEUE)
 ADD = ("add", "--job-id", "next", "--data", '{"n": "new"}')
 REFUSAL = "has a deferred add with the same job ID"
+UNCHECKED = "Cannot check whether a deferred add has the same job ID"
 
 
 def defer(t, queue="q", **owner_options):
@@ -24,6 +25,33 @@ def defer(t, queue="q", **owner_options):
     owner = t.server.add_in_state(queue, "active", **options, **owner_options)
     t.server.add(queue, {"n": "deferred"}, jobId="next", **options)
     return owner
+
+
+def defer_behind_retry(t):
+    """Defers an add with the ID `next`, and lets the owner of its key wait an hour for its retry."""
+    if isinstance(t.server, BullMq):
+        owner = defer(t, attempts=2, backoff=HOUR)
+    else:
+        owner = start_owner(t, maxAttempts=2, backoff=HOUR)
+        add(t, "deferred", jobId="next")
+    t.server.fail("q", owner)
+    assert t.server.state("q", owner) == "delayed"
+
+
+def remove_job_with_id(t):
+    """Returns the command that brings back a job with the ID `next`."""
+    t.server.add("q", jobId="next")
+    run(*in_queue(t, "remove", "next", "--yes"))
+    return in_queue(t, "replay", "--removed", "next", "--yes")
+
+
+def fill_database(t):
+    """Makes Redis too large to scan."""
+    t.server.redis("EVAL", "for n = 1, 20001 do redis.call('SET', 'cache:' .. n, '') end", 0)
+
+
+def words(done):
+    return " ".join(done.stderr.split())
 
 
 @on_affected
@@ -51,13 +79,7 @@ def test_another_id_and_the_same_key_are_allowed(t):
 
 @on_affected
 def test_the_deferred_add_of_a_job_that_waits_for_its_retry_is_found(t):
-    if isinstance(t.server, BullMq):
-        owner = defer(t, attempts=2, backoff=HOUR)
-    else:
-        owner = start_owner(t, maxAttempts=2, backoff=HOUR)
-        add(t, "deferred", jobId="next")
-    t.server.fail("q", owner)
-    assert t.server.state("q", owner) == "delayed"
+    defer_behind_retry(t)
     contains(run(*in_queue(t, *ADD, "--yes"), code=1).stderr, REFUSAL)
 
 
@@ -92,7 +114,7 @@ def test_a_retry_skips_the_job_with_that_id(t):
     for name in ("next", "other"):
         t.server.add_in_state("q", "failed", jobId=name)
     defer(t)
-    contains(" ".join(run(*in_queue(t, "retry", "next", "--yes"), code=3).stderr.split()), REFUSAL)
+    contains(words(run(*in_queue(t, "retry", "next", "--yes"), code=3)), REFUSAL)
     run(*in_queue(t, "retry", "other", "--yes"))
     assert [t.server.state("q", name) for name in ("next", "other")] == ["failed", "waiting"]
 
@@ -101,7 +123,7 @@ def test_a_retry_skips_the_job_with_that_id(t):
 def test_a_job_that_would_be_overwritten_is_not_retried(t):
     defer(t)
     t.server.add_in_state("q", "failed", jobId="next")
-    contains(" ".join(run(*in_queue(t, "retry", "next", "--yes"), code=3).stderr.split()), "would overwrite this job")
+    contains(words(run(*in_queue(t, "retry", "next", "--yes"), code=3)), "would overwrite this job")
     run(*in_queue(t, "release", "k", "--drop-deferred", "--yes"))
     run(*in_queue(t, "retry", "next", "--yes"))
     assert (t.server.take("q"), [row["data"] for row in copies(t.address)]) == ("next", [{"n": "deferred"}])
@@ -112,7 +134,61 @@ def test_a_job_that_would_be_overwritten_is_not_retried(t):
 def test_an_owner_at_either_end_of_a_backlog_is_found(t, command):
     t.server.fail("q", defer(t, attempts=2))
     t.server.redis(command, "bull:q:wait", *range(1_000, 2_100))
+    fill_database(t)
     contains(run(*in_queue(t, *ADD, "--yes"), code=1).stderr, REFUSAL)
+
+
+@on_affected
+def test_an_owner_in_the_middle_of_a_backlog_is_found(t):
+    bring_back = remove_job_with_id(t)
+    if isinstance(t.server, BullMq):
+        fill_database(t)
+        t.server.redis("ZADD", "bull:q:delayed", *[arg for n in range(1_000, 1_600) for arg in (0, n, 2**53, -n)])
+    else:
+        for _ in range(60):
+            t.server.add("q", {"text": "x" * 50_000}, delay=HOUR)
+    defer_behind_retry(t)
+    contains(words(run(*bring_back, code=3)), REFUSAL)
+    assert t.server.state("q", "next") is None
+    # A new add gets only a quick search.
+    contains(words(run(*in_queue(t, "add", "--job-id", "other", "--data", "{}", "--yes"))), UNCHECKED, "too many unfinished jobs")
+    assert UNCHECKED not in words(run(*in_queue(t, "add", "--data", "{}", "--yes")))
+
+
+@on("bullmq")
+def test_a_leftover_of_another_key_is_found(t):
+    bring_back = remove_job_with_id(t)
+    owner = defer(t, attempts=2)
+    t.server.fail("q", owner)
+    t.server.release("q", "k")
+    t.server.lose_job("q", owner)
+    assert t.server.redis("EXISTS", "bull:q:dn:k", f"bull:q:{owner}") == 1
+    contains(words(run(*bring_back, code=3)), REFUSAL)
+    run(*in_queue(t, "release", "k", "--drop-deferred", "--yes"))
+    assert UNCHECKED not in words(run(*bring_back))
+
+
+@on("bullmq")
+def test_an_incomplete_search_warns_and_blocks_nothing(t):
+    bring_back = remove_job_with_id(t)
+    failed = [t.server.add_in_state("q", "failed", **options) for options in ({"jobId": "order"}, {})]
+    t.server.add("q", key="k" * 2_000, delay=HOUR)
+    assert UNCHECKED not in words(run(*in_queue(t, "retry", "order"), code=1))
+    fill_database(t)
+    assert UNCHECKED not in words(run(*in_queue(t, "retry", failed[1], "--yes")))
+    contains(words(run(*in_queue(t, "retry", "--all", "--yes"))), UNCHECKED, "longer than 1 KiB")
+    assert words(run(*bring_back)).count(UNCHECKED) == 1
+    assert [t.server.state("q", job) for job in (*failed, "next")] == ["waiting"] * 3
+
+
+@on_bunqueue
+def test_a_deferred_add_is_found_among_many_queues(t):
+    bring_back = remove_job_with_id(t)
+    for n in range(101):
+        t.server.add(f"mail{n}")
+    defer(t, "zone")
+    contains(words(run(*bring_back, code=3)), f"in `zone` {REFUSAL}")
+    contains(words(run(*in_queue(t, "add", "--job-id", "other", "--data", "{}", "--yes"))), UNCHECKED, "Only 100 of the server's queues")
 
 
 @on("onceover")

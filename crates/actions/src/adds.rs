@@ -152,8 +152,8 @@ pub struct Warnings {
     pub twin: Option<String>,
     /// The ID of that job, if the search has found it.
     pub twin_id: Option<String>,
-    /// Set if the search for such a job was incomplete. For a replay, that is reported in `twin`.
-    pub note: Option<String>,
+    /// The searches for a new add that were incomplete. For a replay, they are reported in `twin` and `losses`.
+    pub notes: Vec<String>,
 }
 
 impl Warnings {
@@ -186,8 +186,10 @@ impl Warnings {
             redundant,
             twin: None,
             twin_id: None,
-            note: None,
+            notes: Vec::new(),
         };
+        let gaps = if is_replay { &mut warnings.losses } else { &mut warnings.notes };
+        gaps.extend(plan.unchecked_id.as_ref().map(Consequence::to_string));
         let is_beside_owner = matches!(decision, DecisionCode::Replaced | DecisionCode::Moved);
         if let Some(key) = &add.key
             && decision.outcome() == Outcome::Created
@@ -199,7 +201,7 @@ impl Warnings {
             }
             match twin {
                 Some(Consequence::MayRunTwice { reason, .. }) if !is_replay => {
-                    warnings.note = Some(format!("Older jobs with this key were not ruled out. {reason}"));
+                    warnings.notes.push(format!("Older jobs with this key were not ruled out. {reason}"));
                 }
                 Some(Consequence::RunsTwice { other_job, .. }) if plan.prediction.is_key_unknown => {
                     let job = code(&other_job);

@@ -36,10 +36,10 @@ use onceover_backend::runs::RunHistory;
 use onceover_backend::saved::{CopyRead, JobCopy};
 use onceover_backend::{
     Add, AddEdits, AddRequest, AddResult, AddTarget, AddsMode, Backend, BoxFuture, Capabilities, Capability,
-    CleanBatch, Cleaned, Cleanup, Error, ErrorKind, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail,
-    JobField, JobIdScope, JobLinks, JobsQuery, Key, KeyKind, LOCAL_ONLY, ListedJob, ListedSchedule, LogSelection,
-    MinuteCount, OriginalAdd, Outcome, Pages, PreparedAdd, Purge, Queue, QueueName, QueuePolicy, QueueUpdate, Schedule,
-    System, TwinSearch, WaitingParent, Writer, async_trait,
+    CleanBatch, Cleaned, Cleanup, DeferredSearch, Error, ErrorKind, IdentityCheck, Intent, Job, JobAction, JobChange,
+    JobDetail, JobField, JobIdScope, JobLinks, JobsQuery, Key, KeyKind, LOCAL_ONLY, ListedJob, ListedSchedule,
+    LogSelection, MinuteCount, OriginalAdd, Outcome, Pages, PreparedAdd, Purge, Queue, QueueName, QueuePolicy,
+    QueueUpdate, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
 };
 use parking_lot::Mutex;
 use redis::cmd;
@@ -321,9 +321,9 @@ impl Writer for BullMq {
         copies::read_deferred_add(&self.servers, owner).await
     }
 
-    async fn deferred_ids(&self, queue: &QueueName) -> Result<Vec<onceover_backend::DeferredId>, Error> {
+    async fn find_deferred_ids(&self, queue: &QueueName, search: &mut DeferredSearch) -> Result<(), Error> {
         let keyspace = keyspace::Keyspace::from(queue);
-        keys::deferred_ids::find(&self.servers.for_queue(&keyspace).await?, &keyspace).await
+        keys::deferred_ids::find(&self.servers.for_queue(&keyspace).await?, &keyspace, search).await
     }
 
     fn request_of_copy(&self, copy: &JobCopy, _now: i64) -> Result<AddRequest, Error> {

@@ -13,9 +13,9 @@ use onceover_backend::runs::RunHistory;
 use onceover_backend::saved::{CopyRead, JobCopy};
 use onceover_backend::{
     Add, AddEdits, AddRequest, AddResult, AddsMode, Backend, Blocker, Capabilities, Capability, CleanBatch, Cleaned,
-    Cleanup, Error, ErrorKind, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail, JobField, JobIdScope,
-    JobLinks, JobsQuery, Key, LOCAL_ONLY, LogSelection, OriginalAdd, Outcome, Pages, PreparedAdd, Queue, QueueName,
-    QueuePolicy, QueueUpdate, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
+    Cleanup, DeferredSearch, Error, ErrorKind, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail, JobField,
+    JobIdScope, JobLinks, JobsQuery, Key, LOCAL_ONLY, LogSelection, OriginalAdd, Outcome, Pages, PreparedAdd, Queue,
+    QueueName, QueuePolicy, QueueUpdate, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
 };
 use std::sync::Arc;
 
@@ -290,8 +290,8 @@ impl Writer for BrokerBackend {
         self.client.read_deferred_add(owner).await
     }
 
-    async fn deferred_ids(&self, queue: &QueueName) -> Result<Vec<onceover_backend::DeferredId>, Error> {
-        bunqueue::deferred_ids::find(&self.client, &queue.name).await
+    async fn find_deferred_ids(&self, queue: &QueueName, search: &mut DeferredSearch) -> Result<(), Error> {
+        bunqueue::deferred_ids::find(&self.client, &queue.name, search).await
     }
 
     fn request_of_copy(&self, copy: &JobCopy, now: i64) -> Result<AddRequest, Error> {

@@ -73,9 +73,9 @@ impl Client {
                 }
             }
             without_key.push(ids);
-            search.spend(page.new_jobs, page.bytes);
+            search.budget.spend(page.new_jobs, page.bytes);
         }
-        search.record_gaps(&list.cursor);
+        search.budget.record_gaps(&list.cursor);
         Ok(without_key)
     }
 
@@ -88,7 +88,7 @@ impl Client {
             ids.retain(|id| seen.insert(id.clone()));
         }
         if seen.len() > LOOKUPS_MAX {
-            search.mark_incomplete(
+            search.budget.mark_incomplete(
                 "bunqueue does not list released keys, and the queue has too many jobs to read each one.",
             );
             return Ok(());
@@ -110,7 +110,7 @@ impl Client {
                     Err(rejection) if rejection.is_not_found() => continue,
                     response => response?,
                 };
-                search.spend(0, size_of_value(&response));
+                search.budget.spend(0, size_of_value(&response));
                 if let Some(key) = numbers::to_text(&response["job"]["uniqueKey"]) {
                     search.record(&key, id);
                 }

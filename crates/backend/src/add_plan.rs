@@ -3,8 +3,8 @@
 
 use crate::interrupt::shielded;
 use crate::{
-    AddEdits, AddRequest, AddResult, Backend, BoxFuture, Capability, Content, Error, Guarded, Intent, Job, JobState,
-    NewJob, OriginalAdd, Plan, Prediction, QueueName, Refusal, Result,
+    AddEdits, AddRequest, AddResult, Backend, BoxFuture, Capability, Consequence, Content, Error, Guarded, Intent, Job,
+    JobState, NewJob, OriginalAdd, Plan, Prediction, QueueName, Refusal, Result,
 };
 
 const OWNER_CHANGED: &str = "The job that holds the key or ID changed after the preview, so the add would delete work that the preview did not name. Try again, and stop the key's producers if it keeps changing.";
@@ -48,6 +48,10 @@ pub struct AddJob {
     pub prediction: Prediction,
     /// Whether an edit has changed the payload.
     pub has_new_payload: bool,
+    /// Set if a deferred add with the same custom ID could not be ruled out.
+    pub unchecked_id: Option<Consequence>,
+    /// Whether the user has entered the custom ID, which then gets only a quick search for deferred adds.
+    pub(crate) has_new_id: bool,
     /// The job by which the user selected a replay, and whether its payload matters.
     pub(crate) selected: Option<(Box<Job>, bool)>,
 }
@@ -101,12 +105,15 @@ impl Guarded {
             let prediction = self.predict_add(&prepared).await?;
             let intent = Intent::Add { request: &prepared.request, is_duplicate: prediction.held.is_some() };
             self.check_intent(&prepared.request.queue, intent).await?;
-            self.check_custom_id(&prepared.request, &prediction).await?;
+            let request = prepared.request;
+            self.check_custom_id(&request, &prediction).await?;
+            let has_new_id = request.job.id != base.job.id;
+            let unchecked_id = self.check_deferred_adds(&request, &prediction, has_new_id).await?;
             let has_new_payload = edits
                 .data
                 .as_deref()
                 .is_some_and(|data| !Content::from(data).is_same_json(&base.job.data.as_str().into()));
-            Ok(self.plan(AddJob { request: prepared.request, prediction, has_new_payload, selected: None }))
+            Ok(self.plan(AddJob { request, prediction, has_new_payload, unchecked_id, has_new_id, selected: None }))
         })
     }
 
@@ -129,7 +136,7 @@ impl Guarded {
             );
             return Err(Error::invalid("jobId", message));
         }
-        self.check_deferred_adds(request, prediction).await
+        Ok(())
     }
 
     /// Reads a job's current payload, if its server stores MessagePack.
@@ -192,7 +199,7 @@ impl Guarded {
                 return Ok(Some("The job was edited or removed after it was loaded."));
             }
         }
-        if self.competing_deferred_add(&plan.request, &plan.prediction).await?.is_some() {
+        if self.has_lost_id(plan).await? {
             return Ok(Some("A deferred add now has the same job ID. Try again to see its key."));
         }
         // The queue's rule or library may have changed too.

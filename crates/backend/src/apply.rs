@@ -158,7 +158,11 @@ impl Guarded {
         let links = self.prepare_step(self.links_with(twins, action, &jobs)).await?;
         let capabilities = self.capabilities();
         let skip_reason = |target: &Target<Job>, links: &JobLinks| {
-            let is_named = |found: &Consequence| target.consequences.iter().any(|named| named.is_same_kind(found));
+            // The time limit of the search for deferred adds must not decide whether a retry happens.
+            let is_named = |found: &Consequence| {
+                matches!(found, Consequence::UncheckedId { .. })
+                    || target.consequences.iter().any(|named| named.is_same_kind(found))
+            };
             let unnamed =
                 action.consequences(links).iter().find(|found| !is_named(found)).map(Consequence::skip_reason);
             action.refusal(&capabilities, &target.job, links).map(Outcome::from).or(unnamed.map(Outcome::Refused))

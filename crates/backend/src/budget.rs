@@ -35,12 +35,15 @@ pub const PREFIX_SEARCH_TIME: Duration = Duration::from_secs(3);
 /// Time spent looking for queues with a name similar to a misspelled one.
 pub const SUGGESTION_TIME: Duration = Duration::from_secs(3);
 
-/// Unfinished jobs of one queue that a [`TwinSearch`](crate::TwinSearch) lists.
-pub const TWIN_SEARCH_JOBS: usize = 200_000;
-/// Bytes that it receives. A broker cannot list jobs without their payloads.
+/// Unfinished jobs that one search lists. See [`SearchBudget`](crate::SearchBudget).
+pub const SEARCH_JOBS: usize = 200_000;
+/// Bytes that a [`TwinSearch`](crate::TwinSearch) receives. A broker cannot list jobs without their payloads.
 pub const TWIN_SEARCH_BYTES: usize = 256 * 1024 * 1024;
 /// Time after which it sends no further request.
 pub const TWIN_SEARCH_TIME: Duration = Duration::from_secs(30);
+/// The same limits for a [`DeferredSearch`](crate::DeferredSearch). They are lower, because a long undo repeats that search.
+pub const DEFERRED_SEARCH_BYTES: usize = 16 * 1024 * 1024;
+pub const DEFERRED_SEARCH_TIME: Duration = Duration::from_secs(5);
 
 const FIRST_DELAY: Duration = Duration::from_millis(50);
 const MAX_DELAY: Duration = Duration::from_millis(500);

@@ -34,6 +34,11 @@ pub enum Consequence {
         to_string = "Cannot check whether another unfinished job has the key `{key}`, so the work may run twice. {reason}"
     )]
     MayRunTwice { key: String, reason: String },
+    /// The search for a deferred add with the job's custom ID was incomplete. `reason` is a complete sentence.
+    #[strum(
+        to_string = "Cannot check whether a deferred add has the same job ID. {reason} If your program uses `keepLastIfActive` with that ID, one of the two payloads can be lost."
+    )]
+    UncheckedId { reason: String },
     /// A retry lets a waiting ancestor run beside another job with the ancestor's key.
     #[strum(
         to_string = "The retry lets its parent, job `{parent}`, run. Job `{other_job}` has the same key, `{key}`, so the work would run twice."
@@ -118,6 +123,7 @@ impl Consequence {
                 | Consequence::MayExpire
                 | Consequence::ParentStillFails
                 | Consequence::UncheckedDependents
+                | Consequence::UncheckedId { .. }
         )
     }
 
@@ -147,6 +153,7 @@ impl JobAction {
             | Consequence::MayFailParent
             | Consequence::ParentStillFails
             | Consequence::UncheckedSiblings
+            | Consequence::UncheckedId { .. }
             | Consequence::MayHaveSucceeded
             | Consequence::MayExpire
             | Consequence::WithdrawsResult => is_retry,

@@ -2,13 +2,17 @@
 //! BullMQ overwrites the job that has the ID, and bunqueue drops the deferred add. An Onceover broker generates another ID.
 
 use crate::batch_checks::once_per_batch;
+use crate::budget::{DEFERRED_SEARCH_BYTES, DEFERRED_SEARCH_TIME, time_limit};
 use crate::deletions::of_key;
-use crate::{AddRequest, Backend, Error, ErrorKind, Guarded, Instant, Prediction, QueueName, Result};
+use crate::search_budget::EXPENSIVE_RESULT_MAX_AGE;
+use crate::{
+    AddJob, AddRequest, Backend, Consequence, Error, Guarded, Instant, Key, Prediction, QueueName, Result, SearchBudget,
+};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long a preview relies on a search that did not find its ID, because an open form refreshes its prediction.
-const SEARCH_MAX_AGE: Duration = Duration::from_secs(10);
+/// How long a preview relies on a cheap search, because an open form refreshes its prediction.
+const RESULT_MAX_AGE: Duration = Duration::from_secs(10);
 
 /// The custom ID of a deferred add.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,12 +23,32 @@ pub struct DeferredId {
     pub other_queue: Option<String>,
 }
 
-pub(crate) type DeferredIds = Arc<[DeferredId]>;
+/// The deferred adds found so far, and the budget that is used up.
+#[derive(Debug)]
+pub struct DeferredSearch {
+    pub found: Vec<DeferredId>,
+    pub budget: SearchBudget,
+}
 
 pub(crate) struct LastSearch {
     queue: QueueName,
-    found: DeferredIds,
+    search: Arc<DeferredSearch>,
     read_at: Instant,
+}
+
+impl DeferredSearch {
+    /// Says why a deferred add may have been missed.
+    pub(crate) fn warning(&self) -> Option<Consequence> {
+        self.budget.gap().map(|reason| Consequence::UncheckedId { reason: reason.to_owned() })
+    }
+
+    /// Finds a deferred add that has the custom ID of an add, but another key.
+    fn competitor(&self, id: &str, prediction: &Prediction) -> Option<&DeferredId> {
+        self.found.iter().find(|deferred| {
+            let has_same_key = deferred.other_queue.is_none() && prediction.add.key.as_ref() == Some(&deferred.key);
+            deferred.id == id && !has_same_key
+        })
+    }
 }
 
 impl DeferredId {
@@ -41,65 +65,95 @@ impl DeferredId {
     }
 }
 
+/// Returns the custom ID that an add would take.
+fn new_id<'a>(request: &'a AddRequest, prediction: &Prediction) -> Option<&'a str> {
+    if prediction.decision.creates_work() { request.job.id.as_deref() } else { None }
+}
+
 impl Guarded {
-    /// Searches the server. A search that the server does not allow must not block the change, so it finds nothing.
-    pub(crate) async fn deferred_ids(&self, queue: &QueueName) -> Result<DeferredIds> {
+    pub(crate) async fn search_deferred_ids(&self, queue: &QueueName, is_quick: bool) -> Result<Arc<DeferredSearch>> {
         let search = async {
-            let found: DeferredIds = match self.read(self.backend.deferred_ids(queue)).await {
-                Err(Error { kind: ErrorKind::Forbidden | ErrorKind::TooLarge, .. }) => Arc::default(),
-                found => found?.into(),
-            };
-            let last = LastSearch { queue: queue.clone(), found: Arc::clone(&found), read_at: Instant::now() };
-            *self.last_deferred_ids.lock() = Some(last);
-            Ok(found)
+            let budget = SearchBudget::new(DEFERRED_SEARCH_BYTES, time_limit(DEFERRED_SEARCH_TIME), is_quick);
+            let mut search = DeferredSearch { found: Vec::new(), budget };
+            let searched = self.read(self.backend.find_deferred_ids(queue, &mut search)).await;
+            search.budget.tolerate(searched)?;
+            Ok(Arc::new(search))
         };
-        once_per_batch(format!("deferred IDs {:?} {queue}", self.plan_server()), search).await
+        once_per_batch(format!("deferred IDs {:?} {queue} {is_quick}", self.plan_server()), search).await
     }
 
-    /// Finds a deferred add of another key that has the custom ID of this add.
-    pub(crate) async fn competing_deferred_add(
+    /// Fails if a deferred add that this add does not overwrite has the same custom ID. Returns a warning if one may have been missed.
+    pub(crate) async fn check_deferred_adds(
         &self,
         request: &AddRequest,
         prediction: &Prediction,
-    ) -> Result<Option<DeferredId>> {
-        let Some(id) = &request.job.id else { return Ok(None) };
-        if !prediction.decision.creates_work() {
-            return Ok(None);
+        is_quick: bool,
+    ) -> Result<Option<Consequence>> {
+        let refusal = |deferred: &DeferredId| Error::invalid("jobId", deferred.refusal(self.system().is_on_redis()));
+        if let Some(id) = &request.job.id
+            && let Some(key) = &prediction.leftover
+            && self.has_deferred_id(key, id).await?
+        {
+            return Err(refusal(&DeferredId { id: id.clone(), key: key.key.clone(), other_queue: None }));
         }
-        for deferred in self.deferred_ids(&request.queue).await?.iter() {
-            let has_same_key = deferred.other_queue.is_none() && prediction.add.key.as_ref() == Some(&deferred.key);
-            if deferred.id == *id && !has_same_key {
-                return Ok(Some(deferred.clone()));
+        let Some(id) = new_id(request, prediction) else { return Ok(None) };
+        let search = self.recent_search(&request.queue, id, prediction, is_quick).await?;
+        match search.competitor(id, prediction) {
+            Some(deferred) => Err(refusal(deferred)),
+            None => Ok(search.warning()),
+        }
+    }
+
+    /// Returns whether a deferred add has taken the custom ID of an add since its preview.
+    pub(crate) async fn has_lost_id(&self, plan: &AddJob) -> Result<bool> {
+        let AddJob { request, prediction, .. } = plan;
+        let Some(id) = new_id(request, prediction) else { return Ok(false) };
+        // A new deferred add has an owner that was active just now, so a quick search finds it.
+        if self.search_deferred_ids(&request.queue, true).await?.competitor(id, prediction).is_some() {
+            *self.last_deferred_ids.lock() = None;
+            return Ok(true);
+        }
+        if plan.has_new_id {
+            return Ok(false);
+        }
+        Ok(self.recent_search(&request.queue, id, prediction, false).await?.competitor(id, prediction).is_some())
+    }
+
+    /// Reuses the last search, unless it is too old or would refuse the add because of a deferred add that is gone.
+    async fn recent_search(
+        &self,
+        queue: &QueueName,
+        id: &str,
+        prediction: &Prediction,
+        is_quick: bool,
+    ) -> Result<Arc<DeferredSearch>> {
+        if let Some(search) = self.last_search(queue, is_quick) {
+            let Some(deferred) = search.competitor(id, prediction) else { return Ok(search) };
+            let its_queue = deferred.other_queue.clone().unwrap_or_else(|| queue.to_string());
+            if let Ok(Some(key)) = self.key(&its_queue, &deferred.key).await
+                && self.has_deferred_id(&key, id).await == Ok(true)
+            {
+                return Ok(search);
             }
         }
-        Ok(None)
+        let search = self.search_deferred_ids(queue, is_quick).await?;
+        let last = LastSearch { queue: queue.clone(), search: Arc::clone(&search), read_at: Instant::now() };
+        *self.last_deferred_ids.lock() = Some(last);
+        Ok(search)
     }
 
-    /// Fails if a deferred add that this add does not overwrite has the same custom ID.
-    pub(crate) async fn check_deferred_adds(&self, request: &AddRequest, prediction: &Prediction) -> Result<()> {
-        let Some(id) = &request.job.id else { return Ok(()) };
-        let mut deferred = self.leftover_with_id(prediction, id).await?;
-        if deferred.is_none() && !self.was_id_free(&request.queue, id) {
-            deferred = self.competing_deferred_add(request, prediction).await?;
-        }
-        match deferred {
-            Some(deferred) => Err(Error::invalid("jobId", deferred.refusal(self.system().is_on_redis()))),
-            None => Ok(()),
-        }
-    }
-
-    fn was_id_free(&self, queue: &QueueName, id: &str) -> bool {
+    fn last_search(&self, queue: &QueueName, is_quick: bool) -> Option<Arc<DeferredSearch>> {
         let last = self.last_deferred_ids.lock();
-        let Some(last) = &*last else { return false };
-        last.queue == *queue
-            && last.read_at.elapsed() < SEARCH_MAX_AGE
-            && last.found.iter().all(|deferred| deferred.id != id)
+        let last = last.as_ref()?;
+        let budget = &last.search.budget;
+        let max_age = if budget.is_expensive() { EXPENSIVE_RESULT_MAX_AGE } else { RESULT_MAX_AGE };
+        let is_usable = last.queue == *queue && budget.is_quick() == is_quick && last.read_at.elapsed() < max_age;
+        is_usable.then(|| Arc::clone(&last.search))
     }
 
-    async fn leftover_with_id(&self, prediction: &Prediction, id: &str) -> Result<Option<DeferredId>> {
-        let Some(key) = &prediction.leftover else { return Ok(None) };
-        let Some(copy) = self.read(self.backend.read_deferred_add(&of_key(key))).await? else { return Ok(None) };
-        let has_id = copy.options.parse::<serde_json::Value>().is_ok_and(|options| options["jobId"] == id);
-        Ok(has_id.then(|| DeferredId { id: id.to_owned(), key: key.key.clone(), other_queue: None }))
+    /// Returns whether a key has a deferred add with this custom ID.
+    async fn has_deferred_id(&self, key: &Key, id: &str) -> Result<bool> {
+        let Some(copy) = self.read(self.backend.read_deferred_add(&of_key(key))).await? else { return Ok(false) };
+        Ok(copy.options.parse::<serde_json::Value>().is_ok_and(|options| options["jobId"] == id))
     }
 }

@@ -284,8 +284,8 @@ impl Writer for Labeled {
         Ok(self.inner.read_deferred_add(&owner.unlabeled()).await?.labeled(self.system))
     }
 
-    async fn deferred_ids(&self, queue: &QueueName) -> Result<Vec<crate::DeferredId>> {
-        self.inner.deferred_ids(&queue.unlabeled()).await
+    async fn find_deferred_ids(&self, queue: &QueueName, search: &mut crate::DeferredSearch) -> Result<()> {
+        self.inner.find_deferred_ids(&queue.unlabeled(), search).await
     }
 
     fn request_of_copy(&self, copy: &JobCopy, now: i64) -> Result<AddRequest> {

@@ -75,6 +75,7 @@ pub mod runs;
 pub mod saved;
 mod saving;
 pub mod scripted;
+mod search_budget;
 pub mod status;
 mod system;
 mod tally;
@@ -93,7 +94,7 @@ pub use capability::{Capabilities, Capability};
 pub use change::{AddTarget, CleanBatch, Cleaned, Cleanup, NewJob, Outcome, RetryDelay};
 pub use consequence::{Candidate, Consequence, Selection, Target, Targets};
 pub use content::{Content, decode_escapes, digest, format_bytes};
-pub use deferred_ids::DeferredId;
+pub use deferred_ids::{DeferredId, DeferredSearch};
 pub use deletions::Deletions;
 pub use error::{Error, ErrorKind, Result, explain_rejection};
 pub use flow_reader::{Flow, FlowLink, FlowMember, FlowNode, LinkKind};
@@ -127,6 +128,7 @@ pub use request::{
     apply_option_edits,
 };
 pub use row_limit::{OmissionLog, RowLimit};
+pub use search_budget::SearchBudget;
 pub use system::{QueuePolicy, System};
 pub use tally::{ChangeCounter, Tally};
 pub use text::{hash_of, join_list};

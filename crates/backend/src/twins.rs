@@ -3,23 +3,18 @@
 //! A key names only its owner. A job can have the key without owning it, because the key expired or was released, or because BullMQ
 //! retried the job. No server has an index of such jobs, so a backend reads the queue's unfinished jobs.
 
-use crate::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_JOBS, TWIN_SEARCH_TIME};
-use crate::deferred_ids::DeferredIds;
+use crate::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_TIME};
+use crate::search_budget::EXPENSIVE_RESULT_MAX_AGE;
 use crate::{
-    Backend, Consequence, ErrorKind, Guarded, Instant, Job, JobAction, JobChange, JobLinks, JobState, Key, QueueName,
-    Result, System, format_bytes,
+    Backend, Consequence, DeferredSearch, Guarded, Instant, Job, JobAction, JobChange, JobLinks, JobState, Key,
+    QueueName, Result, SearchBudget, System,
 };
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::time::Duration;
+use std::sync::Arc;
 
 const RETRY: JobAction = JobAction::Change(JobChange::Retry);
 /// Up to this many keys of a queue are read one by one. For more, a backend lists the queue's keys.
 const SINGLE_READS_MAX: usize = 100;
-/// The limits for a new add, whose form repeats the search while the user types the key.
-const QUICK_SEARCH_JOBS: usize = 500;
-const QUICK_SEARCH_BYTES: usize = 2 * 1024 * 1024;
-/// The result of a search that exceeded those limits is reused for this long, because an open form refreshes its prediction.
-const CACHED_TWIN_MAX_AGE: Duration = Duration::from_secs(60);
 
 pub(crate) struct CachedTwin {
     /// The arguments of [`Guarded::find_twin`].
@@ -37,7 +32,7 @@ pub struct WaitingParent {
 }
 
 /// The keys to look for in one queue, the jobs found so far, and the budget that is used up.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct TwinSearch {
     missing: HashSet<String>,
     /// The ID of one unfinished job for each key.
@@ -48,15 +43,27 @@ pub struct TwinSearch {
     finished_owners: HashMap<String, String>,
     /// Why the server refuses to retry a job with this key.
     refusals: HashMap<String, String>,
-    /// Why a key in `missing` may have an unfinished job all the same.
-    gap: Option<String>,
-    jobs: usize,
-    bytes: usize,
-    started: Option<Instant>,
-    is_quick: bool,
+    pub budget: SearchBudget,
+}
+
+impl Default for TwinSearch {
+    fn default() -> TwinSearch {
+        TwinSearch::new(HashSet::new(), false)
+    }
 }
 
 impl TwinSearch {
+    fn new(missing: HashSet<String>, is_quick: bool) -> TwinSearch {
+        TwinSearch {
+            missing,
+            found: HashMap::new(),
+            parents: HashMap::new(),
+            finished_owners: HashMap::new(),
+            refusals: HashMap::new(),
+            budget: SearchBudget::new(TWIN_SEARCH_BYTES, TWIN_SEARCH_TIME, is_quick),
+        }
+    }
+
     /// Returns the keys for which no job has been found yet.
     pub fn missing(&self) -> &HashSet<String> {
         &self.missing
@@ -80,47 +87,14 @@ impl TwinSearch {
         self.refusals.insert(key, reason);
     }
 
-    /// Reports that some unfinished jobs were not checked. `reason` is a complete sentence.
-    pub fn mark_incomplete(&mut self, reason: impl Into<String>) {
-        self.gap.get_or_insert_with(|| reason.into());
-    }
-
-    /// Marks the search as incomplete if `cursor` may have missed jobs.
-    pub fn record_gaps(&mut self, cursor: &crate::ListCursor) {
-        if cursor.may_have_gaps() {
-            self.mark_incomplete("The jobs changed faster than they could be read.");
-        }
-    }
-
-    /// Counts listed jobs and received bytes against the budget.
-    pub fn spend(&mut self, jobs: usize, bytes: usize) {
-        (self.jobs, self.bytes) = (self.jobs + jobs, self.bytes + bytes);
-    }
-
-    /// Returns whether to send another request. Marks the search as incomplete if its time or bytes are used up.
+    /// Works like [`SearchBudget::may_read`], and also stops once every key has been found.
     pub fn may_read(&mut self) -> bool {
-        let limit = if self.started.get_or_insert_with(Instant::now).elapsed() > TWIN_SEARCH_TIME {
-            format!("{}s", TWIN_SEARCH_TIME.as_secs())
-        } else if self.bytes > TWIN_SEARCH_BYTES {
-            format_bytes(TWIN_SEARCH_BYTES as u64)
-        } else {
-            return !self.missing.is_empty();
-        };
-        self.mark_incomplete(format!("The search reached its limit of {limit}."));
-        false
+        self.budget.may_read() && !self.missing.is_empty()
     }
 
     /// Works like [`TwinSearch::may_read`], for a request that lists more jobs.
     pub fn may_list(&mut self) -> bool {
-        if self.jobs > TWIN_SEARCH_JOBS || (self.is_quick && self.is_expensive()) {
-            self.mark_incomplete("The queue has too many unfinished jobs to search them all.");
-            return false;
-        }
-        self.may_read()
-    }
-
-    fn is_expensive(&self) -> bool {
-        self.jobs > QUICK_SEARCH_JOBS || self.bytes > QUICK_SEARCH_BYTES
+        self.budget.may_list() && !self.missing.is_empty()
     }
 
     /// Describes the twin of the job `id`, which has this key.
@@ -129,7 +103,7 @@ impl TwinSearch {
         let key = key.to_owned();
         match twins.find(|twin| *twin != id) {
             Some(other) => Some(Consequence::RunsTwice { key, other_job: other.clone() }),
-            None => self.gap.clone().map(|reason| Consequence::MayRunTwice { key, reason }),
+            None => self.budget.gap().map(|reason| Consequence::MayRunTwice { key, reason: reason.to_owned() }),
         }
     }
 }
@@ -141,15 +115,19 @@ pub(crate) struct Twins {
     /// The waiting parents of each job, by its queue and ID.
     parents: HashMap<(QueueName, String), Vec<WaitingParent>>,
     /// Has only the queues of jobs with custom IDs.
-    deferred_ids: HashMap<QueueName, DeferredIds>,
+    deferred_ids: HashMap<QueueName, Arc<DeferredSearch>>,
 }
 
 impl Twins {
     /// Refuses the retry of a job whose custom ID a deferred add will need.
     fn check_id(&self, job: &Job, is_on_redis: bool, links: &mut JobLinks) {
-        let Some(found) = self.deferred_ids.get(&job.queue) else { return };
-        if let Some(deferred) = found.iter().find(|deferred| deferred.id == job.id) {
-            links.unsupported.push((RETRY, deferred.refusal(is_on_redis)));
+        if !has_custom_id(job, is_on_redis) {
+            return;
+        }
+        let Some(search) = self.deferred_ids.get(&job.queue) else { return };
+        match search.found.iter().find(|deferred| deferred.id == job.id) {
+            Some(deferred) => links.unsupported.push((RETRY, deferred.refusal(is_on_redis))),
+            None => links.consequences.extend(search.warning()),
         }
     }
 
@@ -182,6 +160,12 @@ impl Twins {
     }
 }
 
+fn has_custom_id(job: &Job, is_on_redis: bool) -> bool {
+    // BullMQ does not allow an integer as a custom ID.
+    let is_numbered = is_on_redis && job.id.parse::<u64>().is_ok();
+    !is_numbered && job.links.has_generated_id != Some(true)
+}
+
 impl Guarded {
     /// Searches each queue once for the twins of all `jobs` and of the parents that wait for them, if the action is a retry.
     pub(crate) async fn twins(&self, action: JobAction, jobs: Vec<&Job>) -> Result<Twins> {
@@ -194,11 +178,8 @@ impl Guarded {
             if let Some(key) = &job.key {
                 twins.searches.entry(job.queue.clone()).or_default().missing.insert(key.clone());
             }
-            // BullMQ does not allow an integer as a custom ID.
-            let is_numbered = self.system().is_on_redis() && job.id.parse::<u64>().is_ok();
-            let has_custom_id = !is_numbered && job.links.has_generated_id != Some(true);
-            if has_custom_id && !twins.deferred_ids.contains_key(&job.queue) {
-                twins.deferred_ids.insert(job.queue.clone(), self.deferred_ids(&job.queue).await?);
+            if has_custom_id(job, self.system().is_on_redis()) && !twins.deferred_ids.contains_key(&job.queue) {
+                twins.deferred_ids.insert(job.queue.clone(), self.search_deferred_ids(&job.queue, false).await?);
             }
             if job.state == JobState::Failed {
                 failed.push(Job { queue: job.queue.clone(), id: job.id.clone(), ..Job::default() });
@@ -227,27 +208,22 @@ impl Guarded {
         let query = (queue.clone(), key.to_owned(), is_quick);
         if let Some(last) = &*self.last_twin.lock()
             && last.query == query
-            && last.read_at.elapsed() < CACHED_TWIN_MAX_AGE
+            && last.read_at.elapsed() < EXPENSIVE_RESULT_MAX_AGE
         {
             return Ok(last.twin.clone());
         }
-        let mut search = TwinSearch { missing: HashSet::from([key.to_owned()]), is_quick, ..TwinSearch::default() };
+        let mut search = TwinSearch::new(HashSet::from([key.to_owned()]), is_quick);
         self.search_queue(queue, &mut search).await?;
         let twin = search.consequence(key, "");
-        if search.is_expensive() {
+        if search.budget.is_expensive() {
             *self.last_twin.lock() = Some(CachedTwin { query, twin: twin.clone(), read_at: Instant::now() });
         }
         Ok(twin)
     }
 
     async fn search_queue(&self, queue: &QueueName, search: &mut TwinSearch) -> Result<()> {
-        match self.find_twins(queue, search).await {
-            Err(error) if matches!(error.kind, ErrorKind::Forbidden | ErrorKind::TooLarge) => {
-                search.mark_incomplete(error.message);
-                Ok(())
-            }
-            result => result,
-        }
+        let searched = self.find_twins(queue, search).await;
+        search.budget.tolerate(searched)
     }
 
     /// Only in Onceover's bunqueue queues does a retried job take its key back from a finished one.

@@ -2,8 +2,8 @@
 
 use crate::saved::{CopyRead, JobCopy};
 use crate::{
-    AddEdits, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, DeferredId, IdentityCheck, Intent, Job,
-    JobChange, Key, ListedJob, ListedSchedule, LogSelection, OriginalAdd, Outcome, PreparedAdd, Purge, QueueName,
+    AddEdits, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, DeferredSearch, IdentityCheck, Intent,
+    Job, JobChange, Key, ListedJob, ListedSchedule, LogSelection, OriginalAdd, Outcome, PreparedAdd, Purge, QueueName,
     Result, SetKeyTtl, Target, async_trait,
 };
 use std::sync::Arc;
@@ -46,10 +46,9 @@ pub trait Writer: Backend {
         Err(self.capabilities().unsupported(Capability::Replay))
     }
 
-    /// Searches for the deferred adds that would compete with a job of this queue for its custom ID. The search is bounded, so it can miss
-    /// some on a large server. Changes nothing.
-    async fn deferred_ids(&self, _queue: &QueueName) -> Result<Vec<DeferredId>> {
-        Ok(Vec::new())
+    /// Searches for the deferred adds that would compete with a job of this queue for its custom ID. Changes nothing.
+    async fn find_deferred_ids(&self, _queue: &QueueName, _search: &mut DeferredSearch) -> Result<()> {
+        Ok(())
     }
 
     /// Returns the jobs that [`Writer::delete_schedule`] would delete. Changes nothing.

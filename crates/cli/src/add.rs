@@ -34,7 +34,7 @@ pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<
     note(predicted_sentences(&plan.prediction));
     let warnings = adds::Warnings::read(backend, &plan, false).await?;
     warnings.all().iter().for_each(|warning| terminal::warn(warning));
-    warnings.note.inspect(|gap| note(gap));
+    warnings.notes.iter().for_each(note);
     if prompt.is_some_and(|prompt| !prompt.is_confirmed("Add the job?")) {
         return Ok(FAILURE);
     }

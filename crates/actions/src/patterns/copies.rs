@@ -1,7 +1,7 @@
 //! Finds queued jobs that have the same name and payload, for a warning. [`crate::exact_copies`] selects the jobs to remove.
 
 use crate::patterns::ids;
-use onceover_backend::budget::{BATCH_SIZE, TWIN_SEARCH_BYTES, TWIN_SEARCH_JOBS, TWIN_SEARCH_TIME};
+use onceover_backend::budget::{BATCH_SIZE, SEARCH_JOBS, TWIN_SEARCH_BYTES, TWIN_SEARCH_TIME};
 use onceover_backend::incidental::Essence;
 use onceover_backend::{Backend, Instant, Job, JobAction, JobOrigin, JobState, JobsQuery, Result};
 use onceover_views::text::content::incomplete_note;
@@ -28,7 +28,7 @@ pub struct Limits {
 impl Limits {
     /// For a search that the user has asked for.
     pub const FULL: Limits =
-        Limits { jobs: TWIN_SEARCH_JOBS, bytes: TWIN_SEARCH_BYTES, payload_bytes: None, time: TWIN_SEARCH_TIME };
+        Limits { jobs: SEARCH_JOBS, bytes: TWIN_SEARCH_BYTES, payload_bytes: None, time: TWIN_SEARCH_TIME };
 }
 
 /// Jobs with the same name and payload.

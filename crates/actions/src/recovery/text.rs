@@ -65,6 +65,7 @@ impl Recovery {
             (self.count(|step| step.has_cause(Cause::Throttled)), "had been dropped on purpose by a throttle"),
             (self.count(|step| step.has_cause(Cause::Removed)), "had a job that was removed or moved before it ran"),
             (self.count(Step::deletes_finished_job), "will reuse the ID of a finished job, which deletes that job"),
+            (self.count(|step| step.plan.unchecked_id.is_some()), "may have the same job ID as a deferred add"),
         ];
         for (adds, risk) in risks.into_iter().filter(|(adds, _)| *adds > 0) {
             lines.push(format!("{} {risk}.", plural(adds, "add")));

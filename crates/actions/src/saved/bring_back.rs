@@ -356,6 +356,10 @@ impl BringBack {
         self.prediction.get_or_insert_with(|| predicted_sentences(&plan.prediction));
         let mut earlier_job =
             if plan.prediction.held.is_none() { unfinished_owner(backend, saved).await? } else { None };
+        let unchecked_id = plan.unchecked_id.as_ref().map(ToString::to_string);
+        if let Some(warning) = &unchecked_id {
+            self.warnings.add("unchecked ID", saved, warning);
+        }
         // The search for a twin reads the queue, so only the first job gets one.
         if self.steps.is_empty() || !plan.prediction.losses.is_empty() {
             let mut found = Warnings::read(backend, plan, true).await?;
@@ -367,6 +371,7 @@ impl BringBack {
             let mut warnings = found.all();
             // Every job is checked for these, even one that needs no plan.
             warnings.retain(|warning| warning != adds::EXPIRES_WHILE_DELAYED && warning != adds::NUMERIC_ID);
+            warnings.retain(|warning| Some(warning) != unchecked_id.as_ref());
             if !warnings.is_empty() {
                 // Replacing a job and overwriting a deferred add need different sentences.
                 let kind = if plan.prediction.losses.is_empty() { "twin" } else { plan.prediction.decision.as_str() };

@@ -122,7 +122,7 @@ pub async fn dry_run(source: &dyn DetailSource, add: &NewAdd) -> Result<DryRun, 
         data_bytes: Some(data_bytes(&plan.request)),
         warning: joined(warnings.all()),
         plan: Some(plan_id(prediction)),
-        notes: warnings.redundant.into_iter().chain(warnings.note).collect(),
+        notes: warnings.redundant.into_iter().chain(warnings.notes).collect(),
         ..DryRun::default()
     };
     if source.backend().system() == System::Onceover {

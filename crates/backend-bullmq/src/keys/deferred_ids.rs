@@ -1,49 +1,101 @@
-//! Finds the job IDs of a queue's deferred adds. BullMQ keeps no index of them, but each waits for a job that is active or was retried,
-//! which is therefore usually near one end of its collection.
+//! Finds the job IDs of a queue's deferred adds, of which BullMQ keeps no index. A small database is scanned for them. In a large one, they
+//! are found through the keys of the unfinished jobs, which misses a leftover whose job is gone.
 
-use crate::keys::unfinished::{self, CHUNK_SIZE, COLLECTIONS, COMMAND_BYTES};
+use crate::keys::unfinished::{self, CHUNK_SIZE, COMMAND_BYTES, PAUSE};
+use crate::keys::unfinished_ids::UnfinishedIds;
 use crate::layout::fields::{self, Selection};
 use crate::layout::flavor;
+use crate::layout::scan::{Scanner, key_count};
 use crate::transport::connection::Connection;
-use crate::transport::keyspace::{Flavor, Keyspace};
-use crate::transport::value::{list, number, text};
+use crate::transport::keyspace::{Flavor, Keyspace, escape_glob};
+use crate::transport::value::number;
 use onceover_backend::budget::batches;
-use onceover_backend::{DeferredId, Error};
-use redis::{Pipeline, cmd};
-use std::collections::BTreeSet;
+use onceover_backend::{DeferredId, DeferredSearch, Error, ErrorKind};
+use redis::Pipeline;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
-/// The deferred adds of longer keys are not found.
+/// The size of the largest database that is scanned, which takes about 80 round trips.
+const SCANNED_KEYS_MAX: u64 = 20_000;
+const QUICK_SCANNED_KEYS_MAX: u64 = 1_000;
+/// Longer keys of jobs are not read.
 const KEY_BYTES_MAX: usize = 1024;
 
-pub async fn find(conn: &Connection, keyspace: &Keyspace) -> Result<Vec<DeferredId>, Error> {
-    let chunks = unfinished::first_chunks(conn, keyspace).await?.chunks;
-    let mut ids = BTreeSet::new();
-    for ((name, command, _), first) in COLLECTIONS.into_iter().zip(&chunks) {
-        ids.extend(list(first).iter().filter_map(text));
-        if list(first).len() == CHUNK_SIZE {
-            let last =
-                conn.query_one(cmd(command).arg(keyspace.key(name)).arg(-CHUNK_SIZE.cast_signed()).arg(-1)).await?;
-            ids.extend(list(&last).iter().filter_map(text));
-        }
-    }
-    let ids = Vec::from_iter(ids);
+pub async fn find(conn: &Connection, keyspace: &Keyspace, search: &mut DeferredSearch) -> Result<(), Error> {
     // Bull has no deferred adds.
-    if ids.is_empty() || flavor::of(conn, keyspace).await? == Flavor::Bull {
-        return Ok(Vec::new());
+    if flavor::of(conn, keyspace).await? == Flavor::Bull {
+        return Ok(());
+    }
+    if scan(conn, keyspace, search).await? {
+        return Ok(());
+    }
+    // The owner of a deferred add is active or was retried, so it is usually near one end of its collection.
+    let mut jobs = UnfinishedIds::new(conn, keyspace);
+    let mut ids = jobs.first(&mut search.budget).await?;
+    ids.extend(jobs.last(&mut search.budget).await?);
+    check_jobs(conn, keyspace, &ids, search).await?;
+    let ids = jobs.rest(&mut search.budget).await?;
+    check_jobs(conn, keyspace, &ids, search).await
+}
+
+/// Returns whether the whole database was scanned.
+async fn scan(conn: &Connection, keyspace: &Keyspace, search: &mut DeferredSearch) -> Result<bool, Error> {
+    let keys_max = if search.budget.is_quick() { QUICK_SCANNED_KEYS_MAX } else { SCANNED_KEYS_MAX };
+    if key_count(conn).await?.is_none_or(|count| count > keys_max) {
+        return Ok(false);
+    }
+    let start = keyspace.deferred_key("");
+    let mut scanner = Scanner::new(conn.clone(), format!("{}*", escape_glob(&start)));
+    while search.budget.may_read() {
+        let hashes = match scanner.next().await {
+            Ok(Some(hashes)) => hashes,
+            Ok(None) => return Ok(true),
+            Err(error) if error.kind == ErrorKind::Forbidden => break,
+            Err(error) => return Err(error),
+        };
+        let keys = hashes.iter().filter_map(|hash| hash.strip_prefix(&start)).map(str::to_owned).collect();
+        read_ids(conn, keyspace, keys, search).await?;
+    }
+    Ok(false)
+}
+
+async fn check_jobs(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    ids: &[String],
+    search: &mut DeferredSearch,
+) -> Result<(), Error> {
+    if ids.is_empty() {
+        return Ok(());
     }
     let job_bytes = COMMAND_BYTES + keyspace.base().len() + KEY_BYTES_MAX;
     let budget = conn.headroom().await?.budget();
-    let mut found = Vec::new();
-    for batch in batches(&ids, CHUNK_SIZE, budget, |id| job_bytes + id.len()) {
-        let keys = unfinished::read_keys(conn, keyspace, batch, |length| (1..=KEY_BYTES_MAX).contains(&length)).await?;
-        if !keys.is_empty() {
-            found.extend(read_ids(conn, keyspace, keys.into_iter().map(|(_, key)| key).collect()).await?);
+    let has_long_key = AtomicBool::new(false);
+    let is_wanted = |length: usize| {
+        has_long_key.fetch_or(length > KEY_BYTES_MAX, Relaxed);
+        (1..=KEY_BYTES_MAX).contains(&length)
+    };
+    for batch in batches(ids, CHUNK_SIZE, budget, |id| job_bytes + id.len()) {
+        if !search.budget.may_read() {
+            break;
         }
+        let keys = unfinished::read_keys(conn, keyspace, batch, is_wanted).await?;
+        let keys: Vec<String> = keys.into_iter().map(|(_, key)| key).collect();
+        search.budget.spend(0, keys.iter().map(String::len).sum());
+        let keys = with_deferred_adds(conn, keyspace, keys).await?;
+        read_ids(conn, keyspace, keys, search).await?;
+        tokio::time::sleep(PAUSE).await;
     }
-    Ok(found)
+    if has_long_key.into_inner() {
+        search.budget.mark_incomplete("Keys that are longer than 1 KiB were not checked.");
+    }
+    Ok(())
 }
 
-async fn read_ids(conn: &Connection, keyspace: &Keyspace, keys: Vec<String>) -> Result<Vec<DeferredId>, Error> {
+async fn with_deferred_adds(conn: &Connection, keyspace: &Keyspace, keys: Vec<String>) -> Result<Vec<String>, Error> {
+    if keys.is_empty() {
+        return Ok(keys);
+    }
     let mut commands = Pipeline::new();
     for key in &keys {
         commands.cmd("EXISTS").arg(keyspace.deferred_key(key));
@@ -54,14 +106,22 @@ async fn read_ids(conn: &Connection, keyspace: &Keyspace, keys: Vec<String>) -> 
             deferring.push(key);
         }
     }
-    let hashes: Vec<String> = deferring.iter().map(|key| keyspace.deferred_key(key)).collect();
+    Ok(deferring)
+}
+
+async fn read_ids(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    keys: Vec<String>,
+    search: &mut DeferredSearch,
+) -> Result<(), Error> {
+    let hashes: Vec<String> = keys.iter().map(|key| keyspace.deferred_key(key)).collect();
     let records = fields::read(conn, &hashes, Selection { values: &["jid"], ..Selection::default() }).await?;
-    let mut found = Vec::new();
-    for (key, record) in deferring.into_iter().zip(records) {
+    for (key, record) in keys.into_iter().zip(records) {
         // Older versions of BullMQ do not store the ID, and generate one.
         if let Some(id) = record.text("jid") {
-            found.push(DeferredId { id: id.to_owned(), key, other_queue: None });
+            search.found.push(DeferredId { id: id.to_owned(), key, other_queue: None });
         }
     }
-    Ok(found)
+    Ok(())
 }

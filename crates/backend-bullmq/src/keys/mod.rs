@@ -16,3 +16,4 @@ pub mod reused_owner;
 pub mod stored_ids;
 pub mod twins;
 pub mod unfinished;
+mod unfinished_ids;

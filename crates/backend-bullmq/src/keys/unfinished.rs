@@ -7,9 +7,12 @@ use crate::transport::keyspace::Keyspace;
 use crate::transport::value::{list, number, text};
 use onceover_backend::Error;
 use redis::{Pipeline, Value};
+use std::time::Duration;
 
 /// Jobs per round trip, which takes Redis less than a millisecond.
 pub const CHUNK_SIZE: usize = 500;
+/// Leaves Redis to its other clients between two chunks.
+pub const PAUSE: Duration = Duration::from_millis(2);
 /// The size of a command that reads a job's key, without the name of the job's hash.
 pub const COMMAND_BYTES: usize = 40;
 /// The collections of unfinished jobs, in the order in which jobs pass through them. The first command reads the end at which moving

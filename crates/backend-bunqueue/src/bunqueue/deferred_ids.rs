@@ -1,42 +1,103 @@
 //! Finds the custom IDs of a server's deferred adds. Each is stored with a job that is active or was retried, so the search starts with the
-//! active jobs, and reads the oldest jobs first.
+//! active jobs, and with the oldest jobs in the other states.
 
-use super::deferred;
-use crate::job_list::has_jobs;
+use super::{deferred, numbers};
+use crate::job_list::{PAGE_ROWS_MAX, has_jobs, state_names};
+use crate::job_search::JobSearch;
 use crate::{Client, JobList, parse};
-use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting};
+use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
-use onceover_backend::{DeferredId, Error};
+use onceover_backend::{DeferredId, DeferredSearch, Error, JobState, QueueName, SearchBudget};
 
 /// Each queue takes a request, which counts toward the rate limit.
-const QUEUES_MAX: usize = 100;
-/// The bytes of jobs that are read in each state.
-const STATE_BYTES_MAX: usize = ROUND_TRIP_BYTES;
+const QUICK_QUEUES_MAX: usize = 100;
+const QUEUES_MAX: usize = 1_000;
+/// The bytes of the oldest jobs that are read in each state, before the rest of any list.
+const OLDEST_BYTES_MAX: usize = ROUND_TRIP_BYTES;
+/// A longer list would only keep the server busy until the time limit.
+const LIST_JOBS_MAX: u64 = 10_000;
 
-/// Searches `queue` first, and then other queues.
-pub async fn find(client: &Client, queue: &str) -> Result<Vec<DeferredId>, Error> {
+/// Searches `queue` first, and then the other queues.
+pub async fn find(client: &Client, queue: &str, search: &mut DeferredSearch) -> Result<(), Error> {
     if !deferred::is_supported(client) {
-        return Ok(Vec::new());
+        return Ok(());
     }
-    let mut queues = client.queue_names(None).await?;
-    queues.retain(|other| other.name != queue);
-    queues.insert(0, parse::queue(queue));
-    queues.truncate(QUEUES_MAX);
+    let queues = queues_to_search(client, queue, &mut search.budget).await?;
     let counts = client.job_counts_of_all(&queues).await?;
-    let mut found = Vec::new();
-    for state in [Active, Delayed, Prioritized, Waiting] {
+    let mut reader = Reader { client, queue, search };
+    let mut long_lists = Vec::new();
+    for state in [Active, Delayed, Prioritized, Waiting, WaitingChildren] {
         let mut bytes = 0;
         for (searched, counts) in queues.iter().zip(&counts) {
-            let mut list = JobList::for_change(client.clone(), searched.name.clone(), state);
-            while has_jobs(counts, state) && !list.is_at_end() && bytes < STATE_BYTES_MAX {
-                for row in list.next().await? {
-                    bytes += row.record_bytes;
-                    let Some(id) = row.deferred_id else { continue };
-                    let other_queue = (searched.name != queue).then(|| searched.name.clone());
-                    found.push(DeferredId { id, key: row.job.key.unwrap_or_default(), other_queue });
-                }
+            if !has_jobs(counts, state) || reader.read_oldest(&searched.name, state, &mut bytes).await? {
+                continue;
+            }
+            let jobs: u64 = state_names(state).into_iter().filter_map(|name| counts[name].as_u64()).sum();
+            if jobs > LIST_JOBS_MAX {
+                reader.search.budget.mark_too_many_jobs();
+            } else {
+                long_lists.push((&searched.name, state));
             }
         }
     }
-    Ok(found)
+    for (searched, state) in long_lists {
+        reader.read_all(searched, state).await?;
+    }
+    Ok(())
+}
+
+async fn queues_to_search(client: &Client, queue: &str, budget: &mut SearchBudget) -> Result<Vec<QueueName>, Error> {
+    let mut queues = client.queue_names(None).await?;
+    queues.retain(|other| other.name != queue);
+    queues.insert(0, parse::queue(queue));
+    let queues_max = if budget.is_quick() { QUICK_QUEUES_MAX } else { QUEUES_MAX };
+    if queues.len() > queues_max {
+        budget.mark_incomplete(format!("Only {queues_max} of the server's queues were searched."));
+        queues.truncate(queues_max);
+    }
+    // A further queue takes as many requests as a page of jobs.
+    budget.spend(queues.len().saturating_sub(QUICK_QUEUES_MAX) * PAGE_ROWS_MAX as usize, 0);
+    Ok(queues)
+}
+
+struct Reader<'a> {
+    client: &'a Client,
+    /// The queue of the job that needs an ID.
+    queue: &'a str,
+    search: &'a mut DeferredSearch,
+}
+
+impl Reader<'_> {
+    /// Returns whether it has read the whole list. `bytes` counts the jobs that were read in this state.
+    async fn read_oldest(&mut self, queue: &str, state: JobState, bytes: &mut usize) -> Result<bool, Error> {
+        let mut list = JobList::for_change(self.client.clone(), queue.to_owned(), state);
+        while !list.is_at_end() && *bytes < OLDEST_BYTES_MAX {
+            for row in list.next().await? {
+                *bytes += row.record_bytes;
+                self.search.budget.spend(1, row.record_bytes);
+                self.record(queue, row.deferred_id, row.job.key);
+            }
+        }
+        Ok(list.is_at_end() && list.require_no_gaps().is_ok())
+    }
+
+    async fn read_all(&mut self, queue: &str, state: JobState) -> Result<(), Error> {
+        let mut list = JobSearch::new(self.client, queue, &[state], PAGE_ROWS_MAX);
+        while !list.cursor.is_at_end() && self.search.budget.may_list() {
+            let page = list.next().await?;
+            self.search.budget.spend(page.new_jobs, page.bytes);
+            for job in &page.jobs {
+                let id = numbers::to_text(&job[deferred::FIELD]["customId"]);
+                self.record(queue, id, numbers::to_text(&job["uniqueKey"]));
+            }
+        }
+        self.search.budget.record_gaps(&list.cursor);
+        Ok(())
+    }
+
+    fn record(&mut self, queue: &str, id: Option<String>, key: Option<String>) {
+        let Some(id) = id else { return };
+        let other_queue = (queue != self.queue).then(|| queue.to_owned());
+        self.search.found.push(DeferredId { id, key: key.unwrap_or_default(), other_queue });
+    }
 }
