@@ -5,6 +5,7 @@ from conformance.driver_bunqueue_210 import SERVERS as NEW_BUNQUEUE
 from conformance.drivers import HOUR, BullMq
 from conformance.test_new_bunqueue import add, start_owner
 from conformance.test_saved_jobs import SERVERS, copies, in_queue, on, run, undo
+from conformance.test_twins import add_backlog, dodging_relay
 from kit.assertions import contains
 from kit.prompt import Prompt
 
@@ -36,6 +37,7 @@ def defer_behind_retry(t):
         add(t, "deferred", jobId="next")
     t.server.fail("q", owner)
     assert t.server.state("q", owner) == "delayed"
+    return owner
 
 
 def remove_job_with_id(t):
@@ -151,8 +153,23 @@ def test_an_owner_in_the_middle_of_a_backlog_is_found(t):
     contains(words(run(*bring_back, code=3)), REFUSAL)
     assert t.server.state("q", "next") is None
     # A new add gets only a quick search.
-    contains(words(run(*in_queue(t, "add", "--job-id", "other", "--data", "{}", "--yes"))), UNCHECKED, "too many unfinished jobs")
+    contains(words(run(*in_queue(t, "add", "--job-id", "other", "--data", "{}", "--yes"))), UNCHECKED)
     assert UNCHECKED not in words(run(*in_queue(t, "add", "--data", "{}", "--yes")))
+
+
+@pytest.mark.parametrize("server", [AFFECTED["bunqueue"]], ids=["bunqueue"])
+def test_an_owner_that_changes_its_state_during_the_search_is_found(t):
+    with dodging_relay(t, defer_behind_retry(t)) as relay:
+        t.address = t.server.address(relay.port)
+        contains(words(run(*in_queue(t, *ADD, "--yes"), code=1)), REFUSAL)
+
+
+@on_bunqueue
+def test_a_queue_that_is_too_long_is_named_and_its_oldest_jobs_are_read(t):
+    defer(t)
+    add_backlog(t, 2_001, "job")
+    contains(words(run(*in_queue(t, *ADD, "--yes"), code=1)), REFUSAL)
+    contains(words(run("add", t.address, "--queue", "mail", "--job-id", "other", "--data", "{}", "--yes")), UNCHECKED, "to search `q`")
 
 
 @on("bullmq")

@@ -6,6 +6,7 @@ from conformance.test_consequences import BULL, BULLMQ, BUNQUEUE, MATCHING, ONCE
 from conformance.test_redis_port import BullMqOnOnceover
 from kit.assertions import contains, same
 from kit.prompt import Prompt
+from kit.proxy import Relay
 
 PORT = pytest.param((BullMqOnOnceover, "bullmq6"), id="redis-port")
 SERVERS = [*BULLMQ, BULL, PORT, ONCEOVER, BUNQUEUE]
@@ -30,6 +31,19 @@ def add_backlog(t, jobs, name):
             t.server.redis("LPUSH", "bull:q:wait", *(f"{name}{number}" for number in numbers))
         else:
             assert t.server.wire.call("PUSHB", queue="q", jobs=[{"data": {}} for _ in numbers])["ok"]
+
+
+def dodging_relay(t, job):
+    """Moves a job between `delayed` and `waiting`, so that a list of only one of these states never has it."""
+    def dodge(command, forward):
+        states = set(command["state"]) & {"delayed", "waiting"} if command["cmd"] == "GetJobs" else None
+        if states == {"delayed"}:
+            forward({"cmd": "Promote", "id": job})
+        elif states == {"waiting"}:
+            forward({"cmd": "ChangeDelay", "id": job, "delay": HOUR})
+        return forward(command)
+
+    return Relay(t.server.port, dodge)
 
 
 def windows(t):
@@ -108,6 +122,16 @@ def test_twin_deep_in_a_backlog(t):
         preview = ui.rpc("jobsPreview", action="retry", jobs=FAILED)
         same(preview["possible"], 1)
         contains(preview["note"], f"Job `{twin}` has the same key")
+
+
+@pytest.mark.parametrize("server", [ONCEOVER, BUNQUEUE])
+def test_twin_that_changes_its_state_during_the_search(t):
+    failed = t.server.add_in_state("q", "failed", key=KEY)
+    twin = add_twin(t, "delayed")
+    with dodging_relay(t, twin) as relay:
+        t.address = t.server.address(relay.port)
+        t.cli("retry", "--all", "--yes", code=3)
+    same(t.server.state("q", failed), "failed")
 
 
 @pytest.mark.parametrize("server", BULLMQ[:1])

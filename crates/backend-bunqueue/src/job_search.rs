@@ -3,10 +3,13 @@
 use crate::Client;
 use crate::job_list::{identities, state_names};
 use crate::page_size::size_of_value;
+use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Error, JobState, ListCursor};
 use serde_json::{Value, json};
 
+/// A job keeps its place in a list of all these states. A search of one state after another can miss a job that is being retried.
+pub(crate) const UNFINISHED: [JobState; 5] = [Waiting, Prioritized, Delayed, WaitingChildren, Active];
 /// Pages overlap, so each needs at least two rows.
 const PAGE_ROWS_MIN: u64 = 2;
 

@@ -1,10 +1,11 @@
 //! Searches a queue's unfinished jobs for deduplication keys. The protocol lists jobs only with their payloads.
 
+use crate::bunqueue::features::Feature;
 use crate::bunqueue::keys::owner_id;
 use crate::bunqueue::numbers;
 use crate::bunqueue::postgres;
 use crate::change::key_taken;
-use crate::job_search::JobSearch;
+use crate::job_search::{JobSearch, UNFINISHED};
 use crate::packed::pack;
 use crate::page_size::size_of_value;
 use crate::{Client, ServerKind, job_list};
@@ -14,8 +15,11 @@ use onceover_backend::{Error, JobState, TwinSearch};
 use serde_json::json;
 use std::collections::BTreeSet;
 
-/// In the order in which jobs pass through them. An active job can return to any of the others, so it is looked for first too.
-const STATES: [JobState; 6] = [Active, WaitingChildren, Delayed, Prioritized, Waiting, Active];
+/// Behind a backlog, the active jobs are the oldest ones, which a limited search would not reach.
+const LISTS: [&[JobState]; 2] = [&[Active], &UNFINISHED];
+/// For older servers, in the order in which jobs pass through the states. An active job can return to any of the others.
+const SINGLE_STATE_LISTS: [&[JobState]; 6] =
+    [&[Active], &[WaitingChildren], &[Delayed], &[Prioritized], &[Waiting], &[Active]];
 /// Onceover rejects a page that is too large, so its pages can be longer than bunqueue's.
 const ONCEOVER_PAGE_ROWS_MAX: u64 = 250;
 /// Jobs that are read by ID on bunqueue. A preview and its confirmation together stay below the default rate limit.
@@ -24,8 +28,9 @@ const LOOKUPS_MAX: usize = 4_000;
 impl Client {
     pub async fn find_twins(&self, queue: &str, search: &mut TwinSearch) -> Result<(), Error> {
         let mut without_key = Vec::new();
-        for state in STATES {
-            without_key.extend(self.search_state(queue, state, search).await?);
+        let lists = if self.lacks(Feature::CompleteLists) { &SINGLE_STATE_LISTS[..] } else { &LISTS[..] };
+        for states in lists {
+            without_key.extend(self.search_list(queue, states, search).await?);
         }
         if self.kind() == ServerKind::Bunqueue {
             self.find_released_keys(without_key, search).await?;
@@ -49,18 +54,18 @@ impl Client {
         Ok(())
     }
 
-    /// Searches the jobs in one state, and returns the IDs of those that are listed without a key, page by page.
-    async fn search_state(
+    /// Searches the jobs in some states, and returns the IDs of those that are listed without a key, page by page.
+    async fn search_list(
         &self,
         queue: &str,
-        state: JobState,
+        states: &[JobState],
         search: &mut TwinSearch,
     ) -> Result<Vec<Vec<String>>, Error> {
         let page_rows_max = match self.kind() {
             ServerKind::Onceover => ONCEOVER_PAGE_ROWS_MAX,
             ServerKind::Bunqueue => job_list::PAGE_ROWS_MAX,
         };
-        let mut list = JobSearch::new(self, queue, &[state], page_rows_max);
+        let mut list = JobSearch::new(self, queue, states, page_rows_max);
         let mut without_key = Vec::new();
         while !list.cursor.is_at_end() && search.may_list() {
             let page = list.next().await?;

@@ -4,7 +4,7 @@
 use crate::batch_checks::once_per_batch;
 use crate::budget::{DEFERRED_SEARCH_BYTES, DEFERRED_SEARCH_TIME, time_limit};
 use crate::deletions::of_key;
-use crate::search_budget::EXPENSIVE_RESULT_MAX_AGE;
+use crate::search_budget::{EXPENSIVE_RESULT_MAX_AGE, QUICK_SEARCH_BYTES};
 use crate::{
     AddJob, AddRequest, Backend, Consequence, Error, Guarded, Instant, Key, Prediction, QueueName, Result, SearchBudget,
 };
@@ -59,8 +59,8 @@ impl DeferredId {
         let effect =
             if is_on_redis { "would overwrite this job" } else { "could be dropped as a duplicate of this job" };
         format!(
-            "Key `{key}`{queue} has a deferred add with the same job ID, `{id}`, which {effect}. First release that key and drop its \
-             deferred add (`onceoverd release --drop-deferred`), which saves a copy."
+            "Key `{key}`{queue} has a deferred add with the same job ID, `{id}`, which {effect}. Its payload may be newer, so consider \
+             letting it run instead. To drop it and save a copy, run `onceoverd release --drop-deferred` for that key on the command line."
         )
     }
 }
@@ -73,7 +73,8 @@ fn new_id<'a>(request: &'a AddRequest, prediction: &Prediction) -> Option<&'a st
 impl Guarded {
     pub(crate) async fn search_deferred_ids(&self, queue: &QueueName, is_quick: bool) -> Result<Arc<DeferredSearch>> {
         let search = async {
-            let budget = SearchBudget::new(DEFERRED_SEARCH_BYTES, time_limit(DEFERRED_SEARCH_TIME), is_quick);
+            let bytes_max = if is_quick { QUICK_SEARCH_BYTES } else { DEFERRED_SEARCH_BYTES };
+            let budget = SearchBudget::new(bytes_max, time_limit(DEFERRED_SEARCH_TIME), is_quick);
             let mut search = DeferredSearch { found: Vec::new(), budget };
             let searched = self.read(self.backend.find_deferred_ids(queue, &mut search)).await;
             search.budget.tolerate(searched)?;

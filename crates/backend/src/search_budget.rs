@@ -6,7 +6,7 @@ use std::time::Duration;
 
 /// The limits for a new add, whose form repeats the search while the user types.
 const QUICK_SEARCH_JOBS: usize = 500;
-const QUICK_SEARCH_BYTES: usize = 2 * 1024 * 1024;
+pub(crate) const QUICK_SEARCH_BYTES: usize = 2 * 1024 * 1024;
 /// The result of a search that exceeded those limits is reused for this long, because an open form refreshes its prediction.
 pub(crate) const EXPENSIVE_RESULT_MAX_AGE: Duration = Duration::from_secs(60);
 
@@ -40,10 +40,6 @@ impl SearchBudget {
         self.gap.get_or_insert_with(|| reason.into());
     }
 
-    pub fn mark_too_many_jobs(&mut self) {
-        self.mark_incomplete("There are too many unfinished jobs to search them all.");
-    }
-
     /// Marks the search as incomplete if `cursor` may have missed jobs.
     pub fn record_gaps(&mut self, cursor: &ListCursor) {
         if cursor.may_have_gaps() {
@@ -73,7 +69,7 @@ impl SearchBudget {
     /// Works like [`SearchBudget::may_read`], for a request that lists more jobs.
     pub fn may_list(&mut self) -> bool {
         if self.jobs > SEARCH_JOBS || (self.is_quick && self.is_expensive()) {
-            self.mark_too_many_jobs();
+            self.mark_incomplete("The queue has too many unfinished jobs to search them all.");
             return false;
         }
         self.may_read()

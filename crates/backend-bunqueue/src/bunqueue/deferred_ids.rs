@@ -1,21 +1,21 @@
-//! Finds the custom IDs of a server's deferred adds. Each is stored with a job that is active or was retried, so the search starts with the
-//! active jobs, and with the oldest jobs in the other states.
+//! Finds the custom IDs of a server's deferred adds, each of which is stored with an unfinished job.
 
 use super::{deferred, numbers};
 use crate::job_list::{PAGE_ROWS_MAX, has_jobs, state_names};
-use crate::job_search::JobSearch;
+use crate::job_search::{JobSearch, UNFINISHED};
 use crate::{Client, JobList, parse};
-use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
 use onceover_backend::{DeferredId, DeferredSearch, Error, JobState, QueueName, SearchBudget};
+use serde_json::Value;
 
 /// Each queue takes a request, which counts toward the rate limit.
 const QUICK_QUEUES_MAX: usize = 100;
 const QUEUES_MAX: usize = 1_000;
-/// The bytes of the oldest jobs that are read in each state, before the rest of any list.
+/// More jobs would only keep the server busy until the time limit.
+const QUICK_JOBS_MAX: u64 = 2_000;
+const JOBS_MAX: u64 = 10_000;
+/// The bytes that are read in each state, from all the queues that cannot be read whole.
 const OLDEST_BYTES_MAX: usize = ROUND_TRIP_BYTES;
-/// A longer list would only keep the server busy until the time limit.
-const LIST_JOBS_MAX: u64 = 10_000;
 
 /// Searches `queue` first, and then the other queues.
 pub async fn find(client: &Client, queue: &str, search: &mut DeferredSearch) -> Result<(), Error> {
@@ -24,26 +24,33 @@ pub async fn find(client: &Client, queue: &str, search: &mut DeferredSearch) -> 
     }
     let queues = queues_to_search(client, queue, &mut search.budget).await?;
     let counts = client.job_counts_of_all(&queues).await?;
+    let mut jobs_left = if search.budget.is_quick() { QUICK_JOBS_MAX } else { JOBS_MAX };
     let mut reader = Reader { client, queue, search };
-    let mut long_lists = Vec::new();
-    for state in [Active, Delayed, Prioritized, Waiting, WaitingChildren] {
-        let mut bytes = 0;
-        for (searched, counts) in queues.iter().zip(&counts) {
-            if !has_jobs(counts, state) || reader.read_oldest(&searched.name, state, &mut bytes).await? {
-                continue;
-            }
-            let jobs: u64 = state_names(state).into_iter().filter_map(|name| counts[name].as_u64()).sum();
-            if jobs > LIST_JOBS_MAX {
-                reader.search.budget.mark_too_many_jobs();
-            } else {
-                long_lists.push((&searched.name, state));
+    let mut unread = Vec::new();
+    for (QueueName { name, .. }, counts) in queues.iter().zip(&counts) {
+        let jobs = unfinished_jobs(counts);
+        if jobs > jobs_left {
+            reader.search.budget.mark_incomplete(format!("There are too many unfinished jobs to search `{name}`."));
+            unread.push((name, counts));
+        } else if UNFINISHED.into_iter().any(|state| has_jobs(counts, state)) {
+            jobs_left -= jobs;
+            if !reader.read_all(name).await? {
+                unread.push((name, counts));
             }
         }
     }
-    for (searched, state) in long_lists {
-        reader.read_all(searched, state).await?;
+    // The owner of a deferred add is active or was retried, so it is usually among the oldest jobs.
+    for state in UNFINISHED {
+        let mut bytes = 0;
+        for (name, _) in unread.iter().filter(|(_, counts)| has_jobs(counts, state)) {
+            reader.read_oldest(name, state, &mut bytes).await?;
+        }
     }
     Ok(())
+}
+
+fn unfinished_jobs(counts: &Value) -> u64 {
+    UNFINISHED.into_iter().flat_map(state_names).filter_map(|name| counts[name].as_u64()).sum()
 }
 
 async fn queues_to_search(client: &Client, queue: &str, budget: &mut SearchBudget) -> Result<Vec<QueueName>, Error> {
@@ -68,22 +75,10 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    /// Returns whether it has read the whole list. `bytes` counts the jobs that were read in this state.
-    async fn read_oldest(&mut self, queue: &str, state: JobState, bytes: &mut usize) -> Result<bool, Error> {
-        let mut list = JobList::for_change(self.client.clone(), queue.to_owned(), state);
-        while !list.is_at_end() && *bytes < OLDEST_BYTES_MAX {
-            for row in list.next().await? {
-                *bytes += row.record_bytes;
-                self.search.budget.spend(1, row.record_bytes);
-                self.record(queue, row.deferred_id, row.job.key);
-            }
-        }
-        Ok(list.is_at_end() && list.require_no_gaps().is_ok())
-    }
-
-    async fn read_all(&mut self, queue: &str, state: JobState) -> Result<(), Error> {
-        let mut list = JobSearch::new(self.client, queue, &[state], PAGE_ROWS_MAX);
-        while !list.cursor.is_at_end() && self.search.budget.may_list() {
+    /// Returns whether it has reached the end of the queue's unfinished jobs.
+    async fn read_all(&mut self, queue: &str) -> Result<bool, Error> {
+        let mut list = JobSearch::new(self.client, queue, &UNFINISHED, PAGE_ROWS_MAX);
+        while !list.cursor.is_at_end() && self.search.budget.may_read() {
             let page = list.next().await?;
             self.search.budget.spend(page.new_jobs, page.bytes);
             for job in &page.jobs {
@@ -92,6 +87,19 @@ impl Reader<'_> {
             }
         }
         self.search.budget.record_gaps(&list.cursor);
+        Ok(list.cursor.is_at_end())
+    }
+
+    /// `bytes` counts the jobs that were read in this state.
+    async fn read_oldest(&mut self, queue: &str, state: JobState, bytes: &mut usize) -> Result<(), Error> {
+        let mut list = JobList::for_change(self.client.clone(), queue.to_owned(), state);
+        while !list.is_at_end() && *bytes < OLDEST_BYTES_MAX {
+            for row in list.next().await? {
+                *bytes += row.record_bytes;
+                self.search.budget.spend(1, row.record_bytes);
+                self.record(queue, row.deferred_id, row.job.key);
+            }
+        }
         Ok(())
     }
 

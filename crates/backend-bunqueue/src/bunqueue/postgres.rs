@@ -2,15 +2,14 @@
 //! finished, or has been retried since, which does not take the key again. The real owner is the one other job that has it.
 
 use super::numbers;
-use crate::job_search::JobSearch;
+use crate::job_search::{JobSearch, UNFINISHED};
 use crate::packed::pack;
 use crate::{Client, Row, ServerKind, parse, rate_limit};
-use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
+use onceover_backend::JobState::Active;
 use onceover_backend::budget::{Backoff, ROUND_TRIP_BYTES};
-use onceover_backend::{AddRequest, Error, ErrorKind, JobState};
+use onceover_backend::{AddRequest, Error, ErrorKind};
 use serde_json::{Value, json};
 
-const UNFINISHED: [JobState; 5] = [Waiting, Prioritized, Delayed, WaitingChildren, Active];
 const PAGE_ROWS_MAX: u64 = 256;
 const SEARCH_BYTES_MAX: usize = 4 * ROUND_TRIP_BYTES;
 
