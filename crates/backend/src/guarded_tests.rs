@@ -133,6 +133,8 @@ async fn changes_need_write_access() {
             request: crate::AddRequest::default(),
             prediction: crate::Prediction::default(),
             has_new_payload: false,
+            unchecked_id: None,
+            has_new_id: false,
             selected: None,
         });
         assert_eq!(guarded.add(add).await.unwrap_err().kind, ErrorKind::ReadOnly);
