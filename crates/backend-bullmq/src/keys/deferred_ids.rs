@@ -9,15 +9,18 @@ use crate::layout::scan::{Scanner, key_count};
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::{Flavor, Keyspace, escape_glob};
 use crate::transport::value::number;
-use onceover_backend::budget::batches;
+use onceover_backend::budget::{batches, time_limit};
 use onceover_backend::{DeferredId, DeferredSearch, Error, ErrorKind};
 use redis::Pipeline;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
 
 /// The size of the largest database that is scanned, which takes about 80 round trips.
 const SCANNED_KEYS_MAX: u64 = 20_000;
 const QUICK_SCANNED_KEYS_MAX: u64 = 1_000;
+/// On a slow network, reading the unfinished jobs usually takes fewer round trips than the rest of a scan.
+const SCAN_TIME: Duration = Duration::from_secs(2);
 /// Longer keys of jobs are not read.
 const KEY_BYTES_MAX: usize = 1024;
 
@@ -46,7 +49,8 @@ async fn scan(conn: &Connection, keyspace: &Keyspace, search: &mut DeferredSearc
     }
     let start = keyspace.deferred_key("");
     let mut scanner = Scanner::new(conn.clone(), format!("{}*", escape_glob(&start)));
-    while search.budget.may_read() {
+    let started = Instant::now();
+    while started.elapsed() < time_limit(SCAN_TIME) {
         let hashes = match scanner.next().await {
             Ok(Some(hashes)) => hashes,
             Ok(None) => return Ok(true),
