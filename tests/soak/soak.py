@@ -42,6 +42,8 @@ WAITING_MB_MAX = 3
 WAL_MB_MAX = 80
 # A connection may be between its end and its close when handles are counted.
 HANDLES_MORE_MAX = 5
+# The network runtime has two workers, and adds a thread whenever more of its few blocking tasks overlap than before.
+NET_THREAD, NET_THREADS_MAX = "onceover-net", 8
 # A busy broker postpones saving the add log, so that table's size depends on the machine's speed. It has fixed limits instead.
 TABLE_BYTES = """SELECT sum((SELECT sum(pgsize) FROM dbstat WHERE dbstat.name = tables.name))
     FROM sqlite_master AS tables WHERE tbl_name != 'last_adds'"""
@@ -206,10 +208,12 @@ class Soak:
         """What the process holds now: MB of memory, handles, threads, MB of the database file, of its tables and of the WAL file."""
         proc = f"/proc/{self.broker.process.pid}"
         sizes = {name: os.path.getsize(os.path.join(self.broker.data, name)) / 1e6 for name in os.listdir(self.broker.data)}
+        threads = until("the checkpoint thread ends", lambda: thread_names(proc))
         return {
             "rss": self.broker.memory_mib(),
             "handles": len(os.listdir(f"{proc}/fd")),
-            "threads": until("the checkpoint thread ends", lambda: count_threads(proc)),
+            "threads": len(threads) - threads.count(NET_THREAD),
+            "net threads": threads.count(NET_THREAD),
             "file": sum(size for name, size in sizes.items() if name.endswith(".db")),
             "tables": self.query(TABLE_BYTES) / 1e6,
             "wal": sum(size for name, size in sizes.items() if name.endswith("-wal")),
@@ -221,13 +225,13 @@ class Soak:
             return file.execute(sql).fetchone()[0]
 
 
-def count_threads(proc):
+def thread_names(proc):
     """Returns None during a checkpoint, which has a thread of its own, or if a thread has just ended."""
     try:
         names = [file.read_text().strip() for file in Path(proc).glob("task/*/comm")]
     except OSError:
         return None
-    return None if "onceover-merge" in names else len(names)
+    return None if "onceover-merge" in names else names
 
 
 def judge(samples, stored_adds, troubles, growth_max):
@@ -252,6 +256,7 @@ def judge(samples, stored_adds, troubles, growth_max):
         ("log of changes in MB, highest", highest(first, "wal"), highest(samples, "wal"), WAL_MB_MAX),
         ("handles", highest(first, "handles"), highest(last, "handles"), highest(first, "handles") + HANDLES_MORE_MAX),
         ("threads", highest(first, "threads"), highest(last, "threads"), highest(first, "threads") + 1),
+        ("network threads, highest", highest(first, "net threads"), highest(samples, "net threads"), NET_THREADS_MAX),
         ("troubles", 0, len(troubles), 0),
     ]
     broken = 0
