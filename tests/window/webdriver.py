@@ -15,6 +15,7 @@ import tempfile
 import time
 import urllib.error
 import urllib.request
+from pathlib import Path
 
 from kit.assertions import PATIENCE_S, until
 from kit.ports import reserve_port
@@ -83,7 +84,9 @@ class Window:
         self.url = f"http://127.0.0.1:{reserve_port()}"
         self.home = tempfile.mkdtemp(prefix="onceover-window-")
         env = {**self.display.environment(self.home), "TAURI_WEBVIEW_AUTOMATION": "true"}
-        self.driver = subprocess.Popen(["WebKitWebDriver", f"--port={self.url.rsplit(':', 1)[1]}"], env=env, **SILENT)
+        log = Path(self.home, "stderr.log")
+        with log.open("w") as stderr:
+            self.driver = subprocess.Popen(["WebKitWebDriver", f"--port={self.url.rsplit(':', 1)[1]}"], env=env, **SILENT | {"stderr": stderr})
         atexit.register(end, self.driver)
         try:
             self._wait_for_driver()
@@ -91,6 +94,7 @@ class Window:
             answer = self._ask("POST", "/session", {"capabilities": {"alwaysMatch": options}})
             self.session = "/session/" + answer["sessionId"]
         except BaseException:
+            print(f"The window did not start. Output of the driver and the program:\n{log.read_text(errors='replace')}")
             self.__exit__()
             raise
         return self
