@@ -1,6 +1,7 @@
 //! Finds the job IDs of a queue's deferred adds, of which BullMQ keeps no index. A small database is scanned for them. In a large one, they
-//! are found through the keys of the unfinished jobs, which misses a leftover whose job is gone.
+//! are found through the keys of the unfinished jobs and of the queue's events. That misses only a leftover whose job and events are gone.
 
+use crate::keys::duplicates::{EVENTS_MAX, History};
 use crate::keys::unfinished::{self, CHUNK_SIZE, COMMAND_BYTES, PAUSE};
 use crate::keys::unfinished_ids::UnfinishedIds;
 use crate::layout::fields::{self, Selection};
@@ -12,6 +13,7 @@ use crate::transport::value::number;
 use onceover_backend::budget::{batches, time_limit};
 use onceover_backend::{DeferredId, DeferredSearch, Error, ErrorKind};
 use redis::Pipeline;
+use std::collections::HashSet;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
@@ -21,6 +23,10 @@ const SCANNED_KEYS_MAX: u64 = 20_000;
 const QUICK_SCANNED_KEYS_MAX: u64 = 1_000;
 /// On a slow network, reading the unfinished jobs usually takes fewer round trips than the rest of a scan.
 const SCAN_TIME: Duration = Duration::from_secs(2);
+/// Events with large results are slow to read.
+const EVENTS_TIME: Duration = Duration::from_secs(2);
+/// The number of events between two checks of that time.
+const EVENTS_STEP: usize = 100;
 /// Longer keys of jobs are not read.
 const KEY_BYTES_MAX: usize = 1024;
 
@@ -38,7 +44,32 @@ pub async fn find(conn: &Connection, keyspace: &Keyspace, search: &mut DeferredS
     ids.extend(jobs.last(&mut search.budget).await?);
     check_jobs(conn, keyspace, &ids, search).await?;
     let ids = jobs.rest(&mut search.budget).await?;
-    check_jobs(conn, keyspace, &ids, search).await
+    check_jobs(conn, keyspace, &ids, search).await?;
+    if search.budget.is_quick() {
+        return Ok(());
+    }
+    check_events(conn, keyspace, search).await
+}
+
+/// Checks the keys that have deduplicated an add, because deferring one writes the same event.
+async fn check_events(conn: &Connection, keyspace: &Keyspace, search: &mut DeferredSearch) -> Result<(), Error> {
+    let started = Instant::now();
+    let mut history = History::start(conn, keyspace).await?;
+    for limit in (EVENTS_STEP..=EVENTS_MAX).step_by(EVENTS_STEP) {
+        if started.elapsed() >= time_limit(EVENTS_TIME) {
+            break;
+        }
+        history.finish(conn, keyspace, limit).await?;
+    }
+    let keys: HashSet<&String> = history.keys().collect();
+    let keys: Vec<String> = keys.into_iter().cloned().collect();
+    let key_bytes = COMMAND_BYTES + keyspace.base().len();
+    for batch in batches(&keys, CHUNK_SIZE, conn.headroom().await?.budget(), |key| key_bytes + key.len()) {
+        let keys = with_deferred_adds(conn, keyspace, batch.to_vec()).await?;
+        read_ids(conn, keyspace, keys, search).await?;
+        tokio::time::sleep(PAUSE).await;
+    }
+    Ok(())
 }
 
 /// Returns whether the whole database was scanned.
