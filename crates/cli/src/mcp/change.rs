@@ -14,8 +14,9 @@ use onceover_actions::{ActionError, adds};
 use onceover_activity::{Change, Verb};
 use onceover_args::saved::SavedOptions;
 use onceover_backend::saved::CopyStore;
-use onceover_backend::{Content, Job, JobChange, QueueName, Selection};
+use onceover_backend::{Content, Job, JobChange, Key, QueueName, Selection};
 use onceover_connect::NamedQueue;
+use onceover_views::text::key::holder;
 use onceover_views::text::visible;
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::model::JsonObject;
@@ -29,8 +30,12 @@ pub struct ReleaseArgs {
     queue: String,
     /// The deduplication key.
     key: String,
-    /// The ID of the key's owner, from explain_key. If another job now holds the key, nothing is changed.
+    /// The ID of the key's owner, from explain_key. If another job now holds the key, nothing is changed. Pass an empty string
+    /// to drop a leftover deferred add whose key has no owner.
     owner: String,
+    /// Also delete the key's deferred add, whose work then does not run. A bunqueue server always deletes it.
+    #[serde(default)]
+    drop_deferred: bool,
     #[serde(flatten)]
     guard: Guard,
 }
@@ -138,35 +143,56 @@ impl McpServer {
 }
 
 async fn release(server: &McpServer, named: NamedQueue, args: &ReleaseArgs) -> Response {
-    let state = args.guard.state()?;
-    let mut key = keys::find(&named.backend, &server.address, &named.queue, &args.key, Some(&args.owner))
-        .await
-        .and_then(|key| keys::require_state(key, state))
-        .map_err(error_message)?;
-    let (queue, owner) =
-        (key.queue.to_string(), key.owner.as_ref().map(|owner| (owner.id.clone(), owner.state, owner.added_at)));
+    let mut key = find_key(server, &named, args).await?;
+    let deferred = if args.drop_deferred { DeferredAdd::Discard } else { DeferredAdd::Keep };
+    let queue = key.queue.to_string();
+    let owner = key.owner.as_ref().map(|owner| (owner.id.clone(), owner.state, owner.added_at));
     let mut summary = format!(
         "Key {} in {} would be released. {}",
         visible(&key.key),
         visible(&queue),
-        keys::preview(&key, DeferredAdd::Keep)
+        keys::preview(&key, deferred)
     );
     keys::check_release(&named.backend, std::slice::from_ref(&key)).await.map_err(error_message)?;
-    let previewed = keys::plan_release(&named.backend, std::slice::from_ref(&key), DeferredAdd::Keep);
+    keys::check_discard(&named.backend, &key, deferred).map_err(error_message)?;
+    let previewed = keys::plan_release(&named.backend, std::slice::from_ref(&key), deferred);
     summary.extend(forecast(&named.backend, &previewed).await.map(|copies| format!("\n{}", copies.text)));
-    let target = (queue, &args.key, owner, key.has_deferred_add);
+    let target = (queue, &args.key, owner, key.has_deferred_add, args.drop_deferred);
     if let Some(response) = args.guard.intercept_release(&summary, &target, &mut key) {
         return response;
     }
     let mut warnings = Vec::new();
     if !key.is_safe_to_free() || key.has_blocking_job_id() || key.ttl_ms.is_some() {
-        warnings.push(keys::preview(&key, DeferredAdd::Keep));
+        warnings.push(keys::preview(&key, deferred));
     }
-    let plan = keys::plan_release(&named.backend, std::slice::from_ref(&key), DeferredAdd::Keep);
+    let plan = keys::plan_release(&named.backend, std::slice::from_ref(&key), deferred);
     let report = keys::release(&named.backend, plan).await;
     report.into_result("key").map_err(|error| server.with_receipt(error_message(error)))?;
-    let response = server.with_receipt(with_warnings("Released.", &warnings));
-    Ok(response + &replay_offer(&named, &key.queue, &[&key.key], &args.owner).await)
+    let mut response = server.with_receipt(with_warnings("Released.", &warnings));
+    if key.owner.is_some() {
+        response += &replay_offer(&named, &key.queue, &[&key.key], &args.owner).await;
+    }
+    Ok(response)
+}
+
+/// Reads a key, which must have the owner and state that the caller expects.
+async fn find_key(server: &McpServer, named: &NamedQueue, args: &ReleaseArgs) -> Result<Key, String> {
+    let state = args.guard.state()?;
+    let owner = Some(args.owner.as_str()).filter(|owner| !owner.is_empty());
+    let key = keys::find(&named.backend, &server.address, &named.queue, &args.key, owner)
+        .await
+        .and_then(|key| keys::require_state(key, state))
+        .map_err(error_message)?;
+    if owner.is_none() && key.owner.is_some() {
+        return Err(format!("Nothing was changed, because owner is empty. {}", holder(&key)));
+    }
+    if key.owner.is_none() && !args.drop_deferred {
+        return Err(format!(
+            "There is no key to release. {} Set drop_deferred to remove the deferred add.",
+            holder(&key)
+        ));
+    }
+    Ok(key)
 }
 
 /// Names the call that replays the newest add that `owner` had made a duplicate, if there is one.
