@@ -4,9 +4,10 @@ import pytest
 from conformance.driver_bunqueue_210 import SERVERS as NEW_BUNQUEUE
 from conformance.drivers import HOUR, BullMq
 from conformance.test_new_bunqueue import add, start_owner
-from conformance.test_saved_jobs import SERVERS, copies, in_queue, on, run, undo
+from conformance.test_saved_jobs import SERVERS, copies, in_queue, on, rows, run, undo
 from conformance.test_twins import add_backlog, dodging_relay
 from kit.assertions import contains
+from kit.mcp import Mcp
 from kit.prompt import Prompt
 
 pytestmark = pytest.mark.usefixtures("shared_files")
@@ -45,6 +46,15 @@ def remove_job_with_id(t):
     t.server.add("q", jobId="next")
     run(*in_queue(t, "remove", "next", "--yes"))
     return in_queue(t, "replay", "--removed", "next", "--yes")
+
+
+def leave_deferred_add(t):
+    """Leaves a deferred add with the ID `next` in Redis, without its key and owner."""
+    owner = defer(t, attempts=2)
+    t.server.fail("q", owner)
+    t.server.release("q", "k")
+    t.server.lose_job("q", owner)
+    assert t.server.redis("EXISTS", "bull:q:dn:k", f"bull:q:{owner}") == 1
 
 
 def fill_database(t):
@@ -132,6 +142,66 @@ def test_a_job_that_would_be_overwritten_is_not_retried(t):
 
 
 @on("bullmq")
+def test_no_front_end_suggests_the_refused_retry(t):
+    owner = defer(t)
+    t.server.add_in_state("q", "failed", jobId="next")
+    t.connect(allow_changes=True)
+    answers = [rows(*in_queue(t, "why", "next"))[0], t.rpc("why", queue="q", key="next")["answers"][0]]
+    for answer in answers:
+        assert [fix["action"] for fix in answer["fixes"]] == ["remove"]
+        contains(answer["explanation"], "Job `next` cannot be retried now", REFUSAL)
+    with Mcp("mcp", t.address, "--allow-changes") as mcp:
+        for tool, arguments in (("explain_key", {"key": "next"}), ("show_job", {"id": "next"})):
+            _, text = mcp.call(tool, queue="q", **arguments)
+            assert (REFUSAL in text, "remove_job" in text, "retry_job" in text) == (True, True, False), text
+        assert mcp.call("release_key", queue="q", key="k", owner=owner, drop_deferred=True)[0]
+        contains(mcp.call("explain_key", queue="q", key="next")[1], "retry_job")
+        assert mcp.call("retry_job", queue="q", id="next")[0]
+    t.server.complete("q", owner)
+    assert (t.server.data("q", t.server.take("q")), [row["data"] for row in copies(t.address)]) == ({}, [{"n": "deferred"}])
+
+
+@pytest.mark.parametrize(("server", "fixes"), [(SERVERS["bullmq"], ["remove", "retry"]), (SERVERS["bull"], ["remove"])], ids=["bullmq", "bull"])
+def test_why_suggests_the_retry_of_a_completed_job_if_its_library_can(t, fixes):
+    t.server.add_in_state("q", "completed", jobId="next")
+    assert [fix["action"] for fix in rows(*in_queue(t, "why", "next"))[0]["fixes"]] == fixes
+
+
+@on("bullmq")
+def test_mcp_drops_a_deferred_add_only_as_previewed(t):
+    release = {"queue": "q", "key": "k", "owner": defer(t)}
+    with Mcp("mcp", t.address, "--allow-changes") as mcp:
+        plan = mcp.call("release_key", **release, preview=True)[1].split('"')[-2]
+        is_released, text = mcp.call("release_key", **release, plan=plan, drop_deferred=True)
+        assert not is_released
+        contains(text, "does not match", "will be discarded", "A copy")
+        assert not mcp.call("release_key", **release | {"owner": ""}, drop_deferred=True)[0]
+        assert t.server.redis("EXISTS", "bull:q:de:k", "bull:q:dn:k") == 2
+        assert mcp.call("release_key", **release, plan=text.split('"')[-2], drop_deferred=True)[0]
+    assert (t.server.redis("EXISTS", "bull:q:de:k", "bull:q:dn:k"), len(copies(t.address))) == (0, 1)
+
+
+@on("bullmq")
+def test_mcp_drops_a_leftover_and_brings_it_back(t):
+    leave_deferred_add(t)
+    with Mcp("mcp", t.address, "--allow-changes") as mcp:
+        is_released, text = mcp.call("release_key", queue="q", key="k", owner="")
+        assert (is_released, "drop_deferred" in text) == (False, True)
+        assert mcp.call("release_key", queue="q", key="k", owner="", drop_deferred=True)[0]
+        assert t.server.redis("EXISTS", "bull:q:dn:k") == 0
+        assert mcp.call("replay_add", queue="q", removed="deferred:k")[0]
+    assert (t.server.state("q", "next"), t.server.data("q", "next")) == ("waiting", {"n": "deferred"})
+
+
+@on("onceover")
+def test_mcp_refuses_to_drop_an_add_that_is_stored_with_its_owner(t):
+    owner = defer(t)
+    with Mcp("mcp", t.address, "--allow-changes") as mcp:
+        is_released, text = mcp.call("release_key", queue="q", key="k", owner=owner, drop_deferred=True)
+    assert (is_released, "Remove the owner instead" in text, t.server.owner("q", "k")) == (False, True, owner)
+
+
+@on("bullmq")
 @pytest.mark.parametrize("command", ["LPUSH", "RPUSH"])
 def test_an_owner_at_either_end_of_a_backlog_is_found(t, command):
     t.server.fail("q", defer(t, attempts=2))
@@ -173,13 +243,15 @@ def test_a_queue_that_is_too_long_is_named_and_its_oldest_jobs_are_read(t):
 
 
 @on("bullmq")
-def test_a_leftover_of_another_key_is_found(t):
+@pytest.mark.parametrize("source", ["scan", "events"])
+def test_a_leftover_of_another_key_is_found(t, source):
     bring_back = remove_job_with_id(t)
-    owner = defer(t, attempts=2)
-    t.server.fail("q", owner)
-    t.server.release("q", "k")
-    t.server.lose_job("q", owner)
-    assert t.server.redis("EXISTS", "bull:q:dn:k", f"bull:q:{owner}") == 1
+    leave_deferred_add(t)
+    if source == "scan":
+        t.server.discard_add_history("q")
+    else:
+        fill_database(t)
+        t.server.redis("EVAL", "for n = 1, 5000 do redis.call('XADD', KEYS[1], '*', 'event', 'drained') end", 1, "bull:q:events")
     contains(words(run(*bring_back, code=3)), REFUSAL)
     run(*in_queue(t, "release", "k", "--drop-deferred", "--yes"))
     assert UNCHECKED not in words(run(*bring_back))

@@ -244,6 +244,16 @@ def test_a_job_is_not_retried_after_its_ttl(t):
     assert [row["decision"] for row in rows(*in_queue(t, "replay", expired, "--yes"))] == ["created"]
 
 
+@on("bunqueue", "onceover")
+def test_why_does_not_suggest_the_retry_of_an_expired_child(t):
+    pulled = start_and_outlive_ttl(t.server.wire)
+    t.server.add("q", key="k", dependsOn=[pulled["job"]["id"]])
+    t.server.wire.call("FAIL", id=pulled["job"]["id"], token=pulled["token"], error="failed")
+    [answer] = rows(*in_queue(t, "why", "k"))
+    assert [fix["action"] for fix in answer["fixes"]] == ["release"]
+    contains(answer["explanation"], "cannot be retried now", "`ttl` has expired")
+
+
 @pytest.mark.parametrize("ttl", [None, HOUR])
 def test_a_local_retry_warns_only_of_a_ttl(broker, wire, ttl):
     job = push(wire, "failed", ttl=ttl)

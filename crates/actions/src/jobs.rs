@@ -61,6 +61,17 @@ pub async fn links_for(backend: &dyn Backend, job: &Job, actions: &[JobAction]) 
     if open.is_empty() { Ok(JobLinks::of_state(job.state)) } else { backend.links_of(job, &open).await }
 }
 
+/// Explains why a job with these links cannot be retried, for advice that must not suggest a refused change.
+///
+/// # Errors
+/// The server cannot be searched for deferred adds.
+pub async fn retry_refusal(backend: &Guarded, job: &Job, links: &JobLinks) -> Result<Option<String>, Error> {
+    match JobAction::Change(JobChange::Retry).job_refusal(job.state, links) {
+        Some(refusal) => Ok(Some(refusal.to_string())),
+        None => backend.deferred_id_refusal(job).await,
+    }
+}
+
 /// Plans a change to the jobs that allow it. Changes nothing.
 ///
 /// # Errors

@@ -1,11 +1,12 @@
 //! Releases and restores deduplication keys.
 
-use crate::{ActionError, Report, redis_name};
+use crate::{ActionError, Report, jobs, redis_name};
 use onceover_backend::{
     Backend, Capabilities, Capability, Consequence, Error, Guarded, Intent, JobAction, JobChange, JobState, Key,
     KeyKind, Plan, ReleaseKeys, RestoreKeys, Verdict,
 };
 use onceover_connect::ServerUrl;
+use onceover_views::text::diagnosis::retry_target;
 use onceover_views::text::words::visible;
 use onceover_views::text::{key, shell};
 use std::collections::HashSet;
@@ -105,6 +106,15 @@ pub async fn removal_refusal(backend: &dyn Backend, held: &Key) -> Result<Option
     // The capabilities of this connection do not matter, because the fix can be run on another one.
     let refusal = remove.refusal(&Capabilities::all(), &detail.job, &links);
     Ok(refusal.map(|refusal| refusal.to_string()))
+}
+
+/// Explains why the job whose retry is a fix for a key or job ID cannot be retried. Returns `None` if it can, or if there is no such job.
+pub async fn retry_refusal(backend: &Guarded, held: &Key) -> Option<String> {
+    let target = retry_target(held)?;
+    // A retry checks the job again, so it is also offered if one of these reads fails.
+    let job = backend.job(&target.queue.to_string(), target.id).await.ok()??.job;
+    let links = backend.links_of(&job, &[JobAction::Change(JobChange::Retry)]).await.ok()?;
+    jobs::retry_refusal(backend, &job, &links).await.ok()?
 }
 
 /// Returns the key of the job that holds a job ID, if another job holds that key. Removing the first job does not free it.

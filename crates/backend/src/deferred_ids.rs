@@ -6,7 +6,8 @@ use crate::budget::{DEFERRED_SEARCH_BYTES, DEFERRED_SEARCH_TIME, time_limit};
 use crate::deletions::of_key;
 use crate::search_budget::{EXPENSIVE_RESULT_MAX_AGE, QUICK_SEARCH_BYTES};
 use crate::{
-    AddJob, AddRequest, Backend, Consequence, Error, Guarded, Instant, Key, Prediction, QueueName, Result, SearchBudget,
+    AddJob, AddRequest, Backend, Consequence, Error, Guarded, Instant, Job, JobAction, JobChange, JobLinks, Key,
+    Prediction, QueueName, Result, SearchBudget,
 };
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,29 +39,43 @@ pub(crate) struct LastSearch {
 
 impl DeferredSearch {
     /// Says why a deferred add may have been missed.
-    pub(crate) fn warning(&self) -> Option<Consequence> {
+    fn warning(&self) -> Option<Consequence> {
         self.budget.gap().map(|reason| Consequence::UncheckedId { reason: reason.to_owned() })
     }
 
-    /// Finds a deferred add that has the custom ID of an add, but another key.
-    fn competitor(&self, id: &str, prediction: &Prediction) -> Option<&DeferredId> {
+    /// Finds a deferred add that has this custom ID, unless an add with `key` would overwrite it.
+    fn competitor(&self, id: &str, key: Option<&str>) -> Option<&DeferredId> {
         self.found.iter().find(|deferred| {
-            let has_same_key = deferred.other_queue.is_none() && prediction.add.key.as_ref() == Some(&deferred.key);
+            let has_same_key = deferred.other_queue.is_none() && key == Some(&deferred.key);
             deferred.id == id && !has_same_key
         })
+    }
+
+    /// Refuses the retry of a job whose custom ID a deferred add will need.
+    pub(crate) fn check_retry(&self, job: &Job, is_on_redis: bool, links: &mut JobLinks) {
+        if !has_custom_id(job, is_on_redis) {
+            return;
+        }
+        match self.competitor(&job.id, None) {
+            Some(deferred) => {
+                links.unsupported.push((JobAction::Change(JobChange::Retry), deferred.refusal(is_on_redis)));
+            }
+            None => links.consequences.extend(self.warning()),
+        }
     }
 }
 
 impl DeferredId {
     /// Explains why no other job may take this ID.
-    pub(crate) fn refusal(&self, is_on_redis: bool) -> String {
+    fn refusal(&self, is_on_redis: bool) -> String {
         let DeferredId { id, key, other_queue } = self;
         let queue = other_queue.as_ref().map(|queue| format!(" in `{queue}`")).unwrap_or_default();
         let effect =
             if is_on_redis { "would overwrite this job" } else { "could be dropped as a duplicate of this job" };
         format!(
             "Key `{key}`{queue} has a deferred add with the same job ID, `{id}`, which {effect}. Its payload may be newer, so consider \
-             letting it run instead. To drop it and save a copy, run `onceoverd release --drop-deferred` for that key on the command line."
+             letting it run instead. To drop it and save a copy, release that key with `onceoverd release --drop-deferred`, or in MCP with \
+             `drop_deferred`."
         )
     }
 }
@@ -70,7 +85,23 @@ fn new_id<'a>(request: &'a AddRequest, prediction: &Prediction) -> Option<&'a st
     if prediction.decision.creates_work() { request.job.id.as_deref() } else { None }
 }
 
+pub(crate) fn has_custom_id(job: &Job, is_on_redis: bool) -> bool {
+    // BullMQ does not allow an integer as a custom ID.
+    let is_numbered = is_on_redis && job.id.parse::<u64>().is_ok();
+    !is_numbered && job.links.has_generated_id != Some(true)
+}
+
 impl Guarded {
+    /// Returns why a deferred add rules out the retry of a job. The search is quick, so the plan of that retry can find more.
+    pub async fn deferred_id_refusal(&self, job: &Job) -> Result<Option<String>> {
+        let is_on_redis = self.system().is_on_redis();
+        if !has_custom_id(job, is_on_redis) {
+            return Ok(None);
+        }
+        let search = self.recent_search(&job.queue, &job.id, None, true).await?;
+        Ok(search.competitor(&job.id, None).map(|deferred| deferred.refusal(is_on_redis)))
+    }
+
     pub(crate) async fn search_deferred_ids(&self, queue: &QueueName, is_quick: bool) -> Result<Arc<DeferredSearch>> {
         let search = async {
             let bytes_max = if is_quick { QUICK_SEARCH_BYTES } else { DEFERRED_SEARCH_BYTES };
@@ -98,8 +129,9 @@ impl Guarded {
             return Err(refusal(&DeferredId { id: id.clone(), key: key.key.clone(), other_queue: None }));
         }
         let Some(id) = new_id(request, prediction) else { return Ok(None) };
-        let search = self.recent_search(&request.queue, id, prediction, is_quick).await?;
-        match search.competitor(id, prediction) {
+        let key = prediction.add.key.as_deref();
+        let search = self.recent_search(&request.queue, id, key, is_quick).await?;
+        match search.competitor(id, key) {
             Some(deferred) => Err(refusal(deferred)),
             None => Ok(search.warning()),
         }
@@ -109,30 +141,31 @@ impl Guarded {
     pub(crate) async fn has_lost_id(&self, plan: &AddJob) -> Result<bool> {
         let AddJob { request, prediction, .. } = plan;
         let Some(id) = new_id(request, prediction) else { return Ok(false) };
+        let key = prediction.add.key.as_deref();
         // A new deferred add has an owner that was active just now, so a quick search finds it.
-        if self.search_deferred_ids(&request.queue, true).await?.competitor(id, prediction).is_some() {
+        if self.search_deferred_ids(&request.queue, true).await?.competitor(id, key).is_some() {
             *self.last_deferred_ids.lock() = None;
             return Ok(true);
         }
         if plan.has_new_id {
             return Ok(false);
         }
-        Ok(self.recent_search(&request.queue, id, prediction, false).await?.competitor(id, prediction).is_some())
+        Ok(self.recent_search(&request.queue, id, key, false).await?.competitor(id, key).is_some())
     }
 
-    /// Reuses the last search, unless it is too old or would refuse the add because of a deferred add that is gone.
+    /// Reuses the last search, unless it is too old or would refuse the change because of a deferred add that is gone.
     async fn recent_search(
         &self,
         queue: &QueueName,
         id: &str,
-        prediction: &Prediction,
+        key: Option<&str>,
         is_quick: bool,
     ) -> Result<Arc<DeferredSearch>> {
         if let Some(search) = self.last_search(queue, is_quick) {
-            let Some(deferred) = search.competitor(id, prediction) else { return Ok(search) };
+            let Some(deferred) = search.competitor(id, key) else { return Ok(search) };
             let its_queue = deferred.other_queue.clone().unwrap_or_else(|| queue.to_string());
-            if let Ok(Some(key)) = self.key(&its_queue, &deferred.key).await
-                && self.has_deferred_id(&key, id).await == Ok(true)
+            if let Ok(Some(its_key)) = self.key(&its_queue, &deferred.key).await
+                && self.has_deferred_id(&its_key, id).await == Ok(true)
             {
                 return Ok(search);
             }

@@ -4,6 +4,7 @@
 //! retried the job. No server has an index of such jobs, so a backend reads the queue's unfinished jobs.
 
 use crate::budget::{TWIN_SEARCH_BYTES, TWIN_SEARCH_TIME};
+use crate::deferred_ids::has_custom_id;
 use crate::search_budget::EXPENSIVE_RESULT_MAX_AGE;
 use crate::{
     Backend, Consequence, DeferredSearch, Guarded, Instant, Job, JobAction, JobChange, JobLinks, JobState, Key,
@@ -119,18 +120,6 @@ pub(crate) struct Twins {
 }
 
 impl Twins {
-    /// Refuses the retry of a job whose custom ID a deferred add will need.
-    fn check_id(&self, job: &Job, is_on_redis: bool, links: &mut JobLinks) {
-        if !has_custom_id(job, is_on_redis) {
-            return;
-        }
-        let Some(search) = self.deferred_ids.get(&job.queue) else { return };
-        match search.found.iter().find(|deferred| deferred.id == job.id) {
-            Some(deferred) => links.unsupported.push((RETRY, deferred.refusal(is_on_redis))),
-            None => links.consequences.extend(search.warning()),
-        }
-    }
-
     /// Adds what the search found out about a job's key to the job's links.
     fn check_key(&self, job: &Job, links: &mut JobLinks) {
         let Some((search, key)) = self.searches.get(&job.queue).zip(job.key.as_ref()) else { return };
@@ -158,12 +147,6 @@ impl Twins {
             }
         }
     }
-}
-
-fn has_custom_id(job: &Job, is_on_redis: bool) -> bool {
-    // BullMQ does not allow an integer as a custom ID.
-    let is_numbered = is_on_redis && job.id.parse::<u64>().is_ok();
-    !is_numbered && job.links.has_generated_id != Some(true)
 }
 
 impl Guarded {
@@ -247,7 +230,9 @@ impl Guarded {
     pub(crate) async fn links_with(&self, twins: &Twins, action: JobAction, jobs: &[Job]) -> Result<Vec<JobLinks>> {
         let mut links = if jobs.is_empty() { Vec::new() } else { self.job_links(jobs, &[action]).await? };
         for (job, links) in jobs.iter().zip(&mut links) {
-            twins.check_id(job, self.system().is_on_redis(), links);
+            if let Some(search) = twins.deferred_ids.get(&job.queue) {
+                search.check_retry(job, self.system().is_on_redis(), links);
+            }
             twins.check_key(job, links);
             twins.check_parents(job, links);
         }

@@ -14,7 +14,7 @@ use crate::server::redis_lists::record_row;
 use crate::server::redis_lists::{add_row, key_row};
 use crate::{Inspector, LocalServer};
 use onceover_actions::why;
-use onceover_backend::{AddEdits, Backend, BoxFuture, JobState, Key, Queue, QueueName, QueueSystem, Refusal};
+use onceover_backend::{AddEdits, Backend, BoxFuture, Guarded, JobState, Key, Queue, QueueName, QueueSystem, Refusal};
 use onceover_backend_view::{Connection, QueueKeyCounts};
 use onceover_broker::observe::prometheus::RedisQueue;
 use onceover_broker::{BrokerHandle, BrokerStatus, CoreView};
@@ -282,8 +282,8 @@ pub fn why<'a>(server: &'a LocalServer, queue: &'a str, text: &'a str) -> BoxFut
         let mut answers = Vec::new();
         for id in server.namesakes(queue).await?.all() {
             if system_of(id) == QueueSystem::Bunqueue || !databases.contains_key(&system_of(id)) {
-                answers
-                    .push(why::ask(&CoreBackend(broker.clone()), address(broker).as_ref(), id, text, &[]).await?.why);
+                let backend = Guarded::in_process(Arc::new(CoreBackend(broker.clone())));
+                answers.push(why::ask(&backend, address(broker).as_ref(), id, text, &[]).await?.why);
                 continue;
             }
             let connection = &databases[&system_of(id)];

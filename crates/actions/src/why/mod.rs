@@ -45,6 +45,10 @@ pub struct Facts {
     pub cannot_remove: Option<String>,
     /// Why the key's owner cannot be removed, if it has a custom ID.
     pub cannot_remove_owner: Option<String>,
+    /// Why the job that holds the job ID, or its failed child, cannot be retried.
+    pub cannot_retry: Option<String>,
+    /// Why the failed child of the key's owner cannot be retried.
+    pub cannot_retry_child: Option<String>,
     /// The key of the job that holds the job ID, if another job holds that key.
     pub second_block: Option<Key>,
     /// The state of a finished job in this queue that has the text as its ID, but no longer blocks adds.
@@ -75,6 +79,8 @@ impl Facts {
             colliding_job: None,
             cannot_remove: None,
             cannot_remove_owner: None,
+            cannot_retry: None,
+            cannot_retry_child: None,
             second_block: None,
             finished: None,
             owner_queue: None,
@@ -100,14 +106,20 @@ impl Facts {
             server,
             discards_deferred: false,
             cannot_remove: self.cannot_remove.as_deref(),
+            cannot_retry: self.cannot_retry.as_deref(),
             second_block: self.second_block.as_ref(),
             owner_queue: self.owner_queue.as_ref(),
+        };
+        let key_context = Context {
+            cannot_remove: self.cannot_remove_owner.as_deref(),
+            cannot_retry: self.cannot_retry_child.as_deref(),
+            ..context
         };
         let mut held: Vec<&Key> = self.key.iter().chain(&self.job_id).collect();
         held.sort_by_key(|key| (!key.is_stuck(), !key.blocks_adds(), key.lasting_block().is_none()));
         let collision = self.colliding_job.as_ref().map(|job| collision(&self.text, job, context));
         let describe = |key: &Key| match key.kind {
-            KeyKind::Key => diagnose(key, Context { cannot_remove: self.cannot_remove_owner.as_deref(), ..context }),
+            KeyKind::Key => diagnose(key, key_context),
             KeyKind::JobId => diagnose(key, context),
         };
         let mut diagnoses = collision.into_iter().chain(held.into_iter().map(describe));

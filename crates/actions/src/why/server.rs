@@ -1,13 +1,13 @@
 //! Gathers the facts for an answer from a backend.
 
-use crate::keys::{removal_refusal, second_block};
+use crate::keys::{removal_refusal, retry_refusal, second_block};
 use crate::why::recent::{RecentAdds, is_relevant};
 use crate::why::{Answer, EMPTY_TEXT, Facts, bare_text};
 use crate::{queue_name, redis_name};
 use onceover_backend::budget::time_limit;
 use onceover_backend::{
-    Add, AddsMode, Backend, Capability, Error, ErrorKind, Instant, JobState, Key, KeyKind, QueueName, QueuePolicy,
-    System,
+    Add, AddsMode, Backend, Capability, Error, ErrorKind, Guarded, Instant, JobState, Key, KeyKind, QueueName,
+    QueuePolicy, System,
 };
 use onceover_connect::ServerUrl;
 use onceover_views::query::limits::{WHY_ADDS_TIME_MAX, WHY_QUEUES_MAX, WHY_QUEUES_MIN, WHY_SEARCH_TIME_MAX};
@@ -19,7 +19,7 @@ use onceover_views::text::content::incomplete_note;
 /// # Errors
 /// The text is empty, the queue is unknown, or the server cannot be read.
 pub async fn ask(
-    backend: &dyn Backend,
+    backend: &Guarded,
     address: Option<&ServerUrl>,
     queue: &str,
     text: &str,
@@ -84,13 +84,13 @@ async fn with_known_adds(backend: &dyn Backend, mut facts: Facts, known: &Known)
 }
 
 /// Reads the same facts as [`ask`].
-pub async fn read_queue(backend: &dyn Backend, queue: &str, text: &str, known: &Known) -> Result<Facts, Error> {
+pub async fn read_queue(backend: &Guarded, queue: &str, text: &str, known: &Known) -> Result<Facts, Error> {
     Ok(with_known_adds(backend, read_checked(backend, queue, text, &known.rows).await?, known).await)
 }
 
 /// Looks for a key or job ID in as many queues as time allows, and in the queue that the text names if it is a name in Redis. Also
 /// returns the number of queues that were checked.
-pub async fn search(backend: &dyn Backend, text: &str, known: &Known) -> Result<(Vec<Facts>, usize), Error> {
+pub async fn search(backend: &Guarded, text: &str, known: &Known) -> Result<(Vec<Facts>, usize), Error> {
     let started = Instant::now();
     let mut found = Vec::new();
     for queue in &known.queues {
@@ -114,12 +114,7 @@ pub async fn search(backend: &dyn Backend, text: &str, known: &Known) -> Result<
 }
 
 /// Reads one queue for a search. Returns `None` if the queue was deleted after it was listed.
-async fn read_listed(
-    backend: &dyn Backend,
-    queue: &QueueName,
-    text: &str,
-    known: &Known,
-) -> Result<Option<Facts>, Error> {
+async fn read_listed(backend: &Guarded, queue: &QueueName, text: &str, known: &Known) -> Result<Option<Facts>, Error> {
     let mut facts = match read(backend, &queue.to_string(), text, &known.rows).await {
         Err(error) if error.kind == ErrorKind::InvalidInput => return Ok(None),
         facts => facts?,
@@ -129,7 +124,7 @@ async fn read_listed(
     Ok(Some(with_known_adds(backend, facts, known).await))
 }
 
-async fn read_checked(backend: &dyn Backend, queue: &str, text: &str, known: &[Key]) -> Result<Facts, Error> {
+async fn read_checked(backend: &Guarded, queue: &str, text: &str, known: &[Key]) -> Result<Facts, Error> {
     if text.is_empty() {
         return Err(Error::new(ErrorKind::InvalidInput, EMPTY_TEXT));
     }
@@ -156,7 +151,7 @@ async fn read_checked(backend: &dyn Backend, queue: &str, text: &str, known: &[K
     }
 }
 
-async fn read(backend: &dyn Backend, queue: &str, text: &str, known: &[Key]) -> Result<Facts, Error> {
+async fn read(backend: &Guarded, queue: &str, text: &str, known: &[Key]) -> Result<Facts, Error> {
     let QueuePolicy { queue, system, rule, doubts } = backend.policy(queue).await?;
     let invalid = |error| Error::new(ErrorKind::Other, format!("The server returned an invalid rule: {error}"));
     let rule = rule.map(|json| serde_json::from_str(&json)).transpose().map_err(invalid)?;
@@ -170,10 +165,12 @@ async fn read(backend: &dyn Backend, queue: &str, text: &str, known: &[Key]) -> 
     let mut facts = Facts { rule, key, job_id, colliding_job, doubts, ..Facts::new(queue, text, system) };
     if let Some(id) = &facts.job_id {
         facts.cannot_remove = removal_refusal(backend, id).await?;
+        facts.cannot_retry = retry_refusal(backend, id).await;
         facts.second_block = second_block(backend, id).await?;
     }
     if let Some(key) = &facts.key {
         facts.cannot_remove_owner = removal_refusal(backend, key).await?;
+        facts.cannot_retry_child = retry_refusal(backend, key).await;
     }
     if let Some(queue) = facts.queue_of_ready_owner() {
         // The prediction does not depend on the queue's state, so a failed read only shortens the explanation.

@@ -14,7 +14,9 @@ use onceover_args::choice::parse_state;
 use onceover_args::jobs::SearchText;
 use onceover_args::saved::RemovedJob;
 use onceover_backend::budget::time_limit;
-use onceover_backend::{Add, AddsMode, Backend, Instant, Job, JobIdScope, JobsQuery, Key, KeyHealth, Queue, QueueName};
+use onceover_backend::{
+    Add, AddsMode, Backend, Guarded, Instant, Job, JobIdScope, JobsQuery, Key, KeyHealth, Queue, QueueName,
+};
 use rmcp::handler::server::wrapper::Parameters;
 use rmcp::{schemars, tool, tool_router};
 use serde::Deserialize;
@@ -237,7 +239,7 @@ impl McpServer {
 }
 
 impl McpServer {
-    async fn describe_job(&self, backend: &dyn Backend, queue: &str, id: &str) -> Response {
+    async fn describe_job(&self, backend: &Guarded, queue: &str, id: &str) -> Response {
         let mut detail = match jobs::find(backend, queue, id).await {
             Err(onceover_actions::ActionError::Refused(message))
                 if crate::removed::exists(&self.backend, &self.archive, queue, id).await =>

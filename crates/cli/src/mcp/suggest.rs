@@ -1,6 +1,7 @@
 //! Suggests calls of the tools that make changes. Each call includes the state that was read, so it cannot apply to another.
 
-use onceover_backend::{Backend, Error, Job, JobAction, JobChange};
+use onceover_actions::jobs;
+use onceover_backend::{Backend, Error, Guarded, Job, JobAction, JobChange};
 use onceover_views::api::view::{FixAction, Why};
 use serde_json::json;
 
@@ -38,7 +39,7 @@ pub fn for_fixes(why: &Why) -> String {
 }
 
 /// Returns what changing the job would do to other work, and with `allows_changes` a call for each change that the job allows.
-pub async fn for_job(backend: &dyn Backend, job: &Job, allows_changes: bool) -> Result<String, Error> {
+pub async fn for_job(backend: &Guarded, job: &Job, allows_changes: bool) -> Result<String, Error> {
     let capabilities = backend.capabilities();
     let mut changes = vec![JobChange::Retry, JobChange::Promote, JobChange::Remove];
     changes.retain(|change| JobAction::Change(*change).refusal_by_state(&capabilities, job).is_none());
@@ -49,6 +50,12 @@ pub async fn for_job(backend: &dyn Backend, job: &Job, allows_changes: bool) -> 
     let links = backend.links_of(job, &actions).await?;
     let (mut notes, mut calls) = (String::new(), String::new());
     for (change, action) in changes.into_iter().zip(actions) {
+        if change == JobChange::Retry
+            && let Some(reason) = jobs::retry_refusal(backend, job, &links).await?
+        {
+            notes += &format!("\nThe job cannot be retried now. {reason}");
+            continue;
+        }
         let label = if change == JobChange::Retry { "If retried" } else { "Note" };
         notes.extend(action.consequences(&links).iter().map(|consequence| format!("\n{label}: {consequence}")));
         if allows_changes && action.refusal(&capabilities, job, &links).is_none() {

@@ -1,6 +1,6 @@
 //! Builds the drawer of a key or job ID.
 
-use crate::keys::{DeferredAdd, can_restore, plan_release, removal_refusal, second_block};
+use crate::keys::{DeferredAdd, can_restore, plan_release, removal_refusal, retry_refusal, second_block};
 use crate::saved::text::forecast;
 use crate::ui::details::{DetailSource, with_others};
 use crate::ui::key_preview::{loses_deferred_add, seen_ttl, was_saving};
@@ -86,6 +86,7 @@ async fn diagnosis(source: &dyn DetailSource, key: &Key, adds: &[Add]) -> Result
         policy => policy.map(|policy| (policy.system, policy.doubts))?,
     };
     let cannot_remove = removal_refusal(backend, key).await?;
+    let cannot_retry = retry_refusal(backend, key).await;
     let second_block = second_block(backend, key).await?;
     let context = Context {
         queue: &key.queue,
@@ -93,6 +94,7 @@ async fn diagnosis(source: &dyn DetailSource, key: &Key, adds: &[Add]) -> Result
         server: None,
         discards_deferred: DeferredAdd::DiscardIfOrphaned.is_discarded(key),
         cannot_remove: cannot_remove.as_deref(),
+        cannot_retry: cannot_retry.as_deref(),
         second_block: second_block.as_ref(),
         owner_queue: None,
     };

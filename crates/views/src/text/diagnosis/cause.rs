@@ -1,6 +1,6 @@
 //! Words what an add with a key or job ID would do now, and why.
 
-use crate::text::diagnosis::{Context, job};
+use crate::text::diagnosis::{Context, job, retry_target};
 use crate::text::key::{assumption, doubt, expiry, is_unused_id, millis, unused_id_note};
 use crate::text::queue_health::{self, owner_age, owner_obstacle, stalls_sentence};
 use crate::text::versions;
@@ -88,8 +88,16 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
             .cannot_remove
             .filter(|_| key.kind == KeyKind::JobId || key.has_blocking_job_id())
             .map(|reason| format!("The job cannot be removed now. {reason}")),
+        retry_refusal(key, context),
     ];
     sentences.into_iter().flatten().collect::<Vec<_>>().join(" ")
+}
+
+/// Explains why no retry is offered. Only for a failed job would the reader expect one.
+fn retry_refusal(key: &Key, context: Context<'_>) -> Option<String> {
+    let reason = context.cannot_retry?;
+    let target = retry_target(key).filter(|target| target.state == JobState::Failed)?;
+    Some(format!("{} cannot be retried now. {reason}", capitalize(&job(target.id))))
 }
 
 /// Says whether a worker still has an active owner.

@@ -27,6 +27,7 @@ fn context(queue: &QueueName, system: System) -> Context<'_> {
         server: Some(&SERVER[..]),
         discards_deferred: false,
         cannot_remove: None,
+        cannot_retry: None,
         second_block: None,
         owner_queue: None,
     }
@@ -80,7 +81,10 @@ fn a_retained_job_is_removed_or_retried() {
         (failed.stuck, code(&failed)),
         (true, vec!["removeOnFail: true", "deduplication: { id }", "deduplication: { id, keepLastIfActive: true }"])
     );
-    let completed = on(System::Bull, &job_id(JobState::Completed));
+    let orders = queue("orders");
+    let bull = Context { cannot_retry: Some("Bull retries only failed jobs."), ..context(&orders, System::Bull) };
+    let completed = diagnose(&job_id(JobState::Completed), bull);
+    assert!(!completed.explanation.contains("retried"), "{}", completed.explanation);
     assert_eq!(commands(&completed), ["onceoverd remove db:1 --queue orders --state completed order-42"]);
     let retry = "onceoverd retry db:1 --queue orders --state completed order-42";
     assert_eq!(commands(&on(System::BullMq, &job_id(JobState::Completed)))[1], retry);

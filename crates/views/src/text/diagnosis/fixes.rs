@@ -5,7 +5,16 @@ use crate::text::diagnosis::{Context, job};
 use crate::text::queue_health::owner_obstacle;
 use crate::text::words::{capitalize, code};
 use crate::text::{key as key_text, shell};
-use onceover_backend::{Blocker, JobState, Key, KeyKind, Owner, QueueName, QueueStatus, System};
+use onceover_backend::{JobState, Key, KeyKind, Owner, QueueName, QueueStatus};
+
+/// A job whose retry is a fix.
+#[derive(Clone, Copy, Debug)]
+pub struct RetryTarget<'a> {
+    pub queue: &'a QueueName,
+    pub id: &'a str,
+    pub(super) state: JobState,
+    is_child: bool,
+}
 
 /// Returns the fixes, starting with the one that lets the next add create a job.
 pub fn list(key: &Key, context: Context<'_>) -> Vec<Fix> {
@@ -22,17 +31,24 @@ pub fn list(key: &Key, context: Context<'_>) -> Vec<Fix> {
             if context.cannot_remove.is_none() {
                 fixes.push(remove(key, owner, context));
             }
-            // Bull retries only failed jobs.
-            if owner.state == JobState::Failed || (owner.state == JobState::Completed && context.system != System::Bull)
-            {
-                let effect = "The job runs again with its original payload. Its ID stays in use while the job exists.";
-                fixes.push(job_fix(FixAction::Retry, &key.queue, (&owner.id, owner.state), effect.to_owned(), context));
-            }
         }
     }
-    let failed_child = owner.blocked_by.as_deref().filter(|blocker| blocker.state == JobState::Failed);
-    fixes.extend(failed_child.map(|child| retry_child(key, owner, child, context)));
+    if context.cannot_retry.is_none()
+        && let Some(target) = retry_target(key)
+    {
+        fixes.push(if target.is_child { retry_child(key, owner, target, context) } else { retry(target, context) });
+    }
     fixes
+}
+
+/// Returns the finished job that holds a job ID, or the failed child for which an owner waits.
+pub fn retry_target(key: &Key) -> Option<RetryTarget<'_>> {
+    let owner = key.owner.as_ref()?;
+    if key.kind == KeyKind::JobId && matches!(owner.state, JobState::Failed | JobState::Completed) {
+        return Some(RetryTarget { queue: &key.queue, id: &owner.id, state: owner.state, is_child: false });
+    }
+    let child = owner.blocked_by.as_deref().filter(|blocker| blocker.state == JobState::Failed)?;
+    Some(RetryTarget { queue: &child.queue, id: &child.id, state: child.state, is_child: true })
 }
 
 fn release(key: &Key, owner: &Owner, context: Context<'_>) -> Fix {
@@ -109,15 +125,20 @@ pub fn removal_effect(owner: &Owner, noun: &str) -> String {
     format!("{deleted} The next add with this {noun} creates a job.")
 }
 
-fn retry_child(key: &Key, owner: &Owner, child: &Blocker, context: Context<'_>) -> Fix {
+fn retry(owner: RetryTarget<'_>, context: Context<'_>) -> Fix {
+    let effect = "The job runs again with its original payload. Its ID stays in use while the job exists.";
+    job_fix(FixAction::Retry, owner.queue, (owner.id, owner.state), effect.to_owned(), context)
+}
+
+fn retry_child(key: &Key, owner: &Owner, child: RetryTarget<'_>, context: Context<'_>) -> Fix {
     let effect = format!(
         "{} runs again. If it completes, {} no longer waits for it. Adds stay blocked meanwhile.",
-        capitalize(&job(&child.id)),
+        capitalize(&job(child.id)),
         job(&owner.id)
     );
     // On Redis, the parent keeps its ID after it has finished.
     let keeps_id = context.system.is_on_redis() && (key.kind == KeyKind::JobId || key.has_blocking_job_id());
-    Fix { safe: !keeps_id, ..job_fix(FixAction::RetryChild, &child.queue, (&child.id, child.state), effect, context) }
+    Fix { safe: !keeps_id, ..job_fix(FixAction::RetryChild, child.queue, (child.id, child.state), effect, context) }
 }
 
 fn job_fix(

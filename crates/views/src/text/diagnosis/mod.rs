@@ -6,6 +6,7 @@ mod cause;
 mod fixes;
 mod prevention;
 
+pub use fixes::{RetryTarget, retry_target};
 pub use prevention::advise_on_payloads;
 
 use crate::api::view::{BlockKind, Diagnosis, Prevention};
@@ -25,6 +26,8 @@ pub struct Context<'a> {
     pub discards_deferred: bool,
     /// Why the owner cannot be removed, if its ID blocks adds.
     pub cannot_remove: Option<&'a str>,
+    /// Why the [`retry_target`] cannot be retried.
+    pub cannot_retry: Option<&'a str>,
     /// For a job ID, the key of its job if another job holds that key.
     pub second_block: Option<&'a Key>,
     /// The state of the owner's queue, if the owner is ready to run.
@@ -96,7 +99,8 @@ pub fn collision(text: &str, job: &Key, context: Context<'_>) -> Diagnosis {
         code(&context.queue.short()),
         code(&job.key)
     );
-    let mut diagnosis = diagnose(job, Context { cannot_remove: None, second_block: None, ..context });
+    let mut diagnosis =
+        diagnose(job, Context { cannot_remove: None, cannot_retry: None, second_block: None, ..context });
     diagnosis.fixes.retain(|fix| fix.unblocks);
     if let Some((removal, owner)) = diagnosis.fixes.first_mut().zip(job.owner.as_ref()) {
         removal.effect = fixes::removal_effect(owner, "key");
