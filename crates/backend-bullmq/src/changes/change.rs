@@ -95,6 +95,10 @@ pub fn outcome(response: &Value) -> Outcome {
         Some("in-group") => Refusal::InGroup.into(),
         Some("no-priorities") => Outcome::Refused(NO_PRIORITIES.to_owned()),
         Some("not-a-job") => Outcome::Refused("The Redis key with this ID holds other data, not a job.".to_owned()),
+        Some("superseded") => Outcome::Refused(
+            "A newer job seems to have this ID, so the entry is left over from an earlier job. Try again when the newer job has finished."
+                .to_owned(),
+        ),
         Some("too-deep") => {
             Outcome::Refused("The job is too deep in a long list. Searching for it would block Redis.".to_owned())
         }
@@ -116,7 +120,9 @@ async fn run(conn: &Connection, keyspace: &Keyspace, job: &Job) -> Result<Value,
     let keys = [id, set, "wait", "paused", "prioritized", "pc", "marker", "meta", "events", "active", "repeat"];
     let keys: Vec<String> =
         keys.into_iter().chain(["waiting-children", &dependencies]).map(|name| keyspace.key(name)).collect();
-    script::run(conn, source!("run.lua"), &keys, &planned_args(job).each_ref().map(String::as_str)).await
+    let planned = planned_args(job);
+    let args: Vec<&str> = planned.iter().map(String::as_str).chain([SEARCH_DEPTH]).collect();
+    script::run(conn, source!("run.lua"), &keys, &args).await
 }
 
 async fn remove(

@@ -25,8 +25,9 @@ const DRAINED: [(&str, JobState); 4] = [
 const NOT_DRAINED: [(&str, JobState); 4] = [
     ("active", JobState::Active),
     ("waiting-children", JobState::WaitingChildren),
-    ("completed", JobState::Completed),
+    // An ID that is in both sets counts as failed, so that its job is saved.
     ("failed", JobState::Failed),
+    ("completed", JobState::Completed),
 ];
 
 /// Returns the jobs and schedules that a purge selects.

@@ -4,6 +4,7 @@ use crate::jobs::job_list::{gone, label, row};
 use crate::keys::owners;
 use crate::layout::fields::{self, Record, Selection};
 use crate::layout::snapshot::may_be_other_hash;
+use crate::layout::superseded::may_be_overwritten;
 use crate::layout::{children, flavor, job_hash, locks, logs, state};
 use crate::queues::counts::is_marker;
 use crate::queues::queue_list;
@@ -76,8 +77,10 @@ pub async fn read(
     if may_be_other_hash(id) && record.get("timestamp").is_none() {
         return Ok(None);
     }
+    let finished = record.text("finishedOn");
+    let may_be_newer = may_be_overwritten(record.text("deid"), record.text("timestamp"), finished);
     let state = match status.state {
-        Some(state) if state.is_unfinished() || record.get("finishedOn").is_some() => state,
+        Some(state) if state.is_unfinished() || (finished.is_some() && !may_be_newer) => state,
         _ => match owners::read_job_id(conn, keyspace, id).await?.and_then(|row| row.owner) {
             Some(owner) => owner.state,
             None => return Ok(None),

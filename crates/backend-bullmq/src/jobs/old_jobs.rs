@@ -2,7 +2,7 @@
 
 use crate::jobs::job_list::{Order, drop_removed, gone, identities, read_entries, row};
 use crate::layout::fields::{self, Selection};
-use crate::layout::flavor;
+use crate::layout::{flavor, superseded};
 use crate::queues::counts::is_marker;
 use crate::transport::budget::BATCH_SIZE;
 use crate::transport::connection::Connection;
@@ -31,10 +31,10 @@ impl OldJobs {
         OldJobs { servers, keyspace, cleanup, collections, cursor: ListCursor::default(), gaps: Vec::new(), scanned: 0 }
     }
 
-    async fn read(&self, conn: &Connection, ids: &[String]) -> Result<Vec<Job>, Error> {
-        let hashes: Vec<String> = ids.iter().map(|id| self.keyspace.key(id)).collect();
+    async fn read(&self, conn: &Connection, ids: &[(String, Option<String>)]) -> Result<Vec<Job>, Error> {
+        let hashes: Vec<String> = ids.iter().map(|(id, _)| self.keyspace.key(id)).collect();
         let records = fields::read(conn, &hashes, Selection { short: &["deid"], ..Selection::default() }).await?;
-        let jobs = ids.iter().zip(records).map(|(id, mut record)| match record.is_empty() {
+        let jobs = ids.iter().zip(records).map(|((id, _), mut record)| match record.is_empty() {
             true => gone(&self.keyspace, id),
             false => row(&self.keyspace, id, self.cleanup.state, None, &mut record),
         });
@@ -64,10 +64,12 @@ impl Pages<Job> for OldJobs {
         }
         let has_markers =
             self.cleanup.state == JobState::Waiting && flavor::of(&conn, &self.keyspace).await? == Flavor::BullMq;
-        let ids = entries.iter().filter_map(|(id, _)| text(id)).filter(|id| !has_markers || !is_marker(id));
-        let mut rows = self.read(&conn, &ids.collect::<Vec<_>>()).await?;
+        let ids = entries.iter().filter_map(|(id, score)| Some((text(id)?, score.clone())));
+        let ids: Vec<_> = ids.filter(|(id, _)| !has_markers || !is_marker(id)).collect();
+        let mut rows = self.read(&conn, &ids).await?;
         drop_removed(&mut rows, read_entries(&conn, &self.keyspace, name, order, &self.cursor)).await?;
         rows.retain(|job| self.is_old(job));
+        superseded::drop_rows(&conn, &self.keyspace, &mut rows, &ids).await?;
         self.scanned += entries.len() as u64;
         self.cursor.advance(&identities, BATCH_SIZE);
         let has_reached_cutoff = entries.len() < unseen;

@@ -5,6 +5,7 @@
 
 use crate::jobs::job_list::{self, COLLECTIONS, Order};
 use crate::layout::flavor;
+use crate::layout::superseded;
 use crate::layout::unreadable::Undecodable;
 use crate::queues::counts::is_marker;
 use crate::queues::queue_list;
@@ -207,7 +208,9 @@ impl SortedJobs {
         // Another timestamp means that the job has been removed since it was ranked.
         let unchanged =
             jobs.into_iter().zip(self.page.drain(..)).filter(|(job, (_, entry))| job.added_at == entry.added_at);
-        Ok(unchanged.map(|(job, _)| job).collect())
+        let mut jobs = unchanged.map(|(job, _)| job).collect();
+        superseded::drop_rows(conn, keyspace, &mut jobs, &ids).await?;
+        Ok(jobs)
     }
 }
 

@@ -16,6 +16,7 @@ pub mod scan;
 pub mod slices;
 pub mod snapshot;
 pub mod state;
+pub mod superseded;
 pub mod ties;
 pub mod unreadable;
 pub mod waiting;

@@ -2,6 +2,7 @@
 //! between them.
 
 use crate::layout::state::{self, job_version};
+use crate::layout::superseded::may_be_overwritten;
 use crate::layout::waiting::LISTS;
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::Keyspace;
@@ -143,11 +144,14 @@ fn with_owner(key: Key, id: &str, results: &[Value], lists: Lists) -> Snapshot {
     let (status, searches) = rest.split_at(rest.len().saturating_sub(searches));
     let status = state::parse(status);
     let lengths: Vec<i64> = searches.chunks(2).filter_map(|search| number(&search[0])).collect();
+    // A deferred add takes its key without a TTL.
+    let may_be_newer =
+        key.ttl_ms.is_none() && may_be_overwritten(job_key.as_deref(), added.as_deref(), finished.as_deref());
     let state = match status.state {
         _ if !exists => Some(JobState::Gone),
         _ if key.kind == KeyKind::Key && job_key.as_ref() != Some(&key.key) => Some(JobState::OtherJob),
         // Without `finishedOn`, the entry may be left over from an earlier job with this ID whose hash was deleted.
-        Some(state) if state.is_unfinished() || finished.is_some() => Some(state),
+        Some(state) if state.is_unfinished() || (finished.is_some() && !may_be_newer) => Some(state),
         // Jobs in a group wait in separate lists.
         _ if group.is_some() || searches.chunks(2).any(|search| is_present(&search[1])) => Some(JobState::Waiting),
         _ => None,

@@ -1,10 +1,11 @@
 -- Promotes a delayed job, or retries a failed or completed one.
 -- KEYS: hash, the job's sorted set, wait, paused, prioritized, pc, marker, meta, events, active, repeat, waiting-children, dependencies
--- ARGV: the planned job, whose state is the name of the sorted set
+-- ARGV: the planned job, whose state is the name of the sorted set, then the list entries to search from each end
 -- Returns 'applied', 'stale' or the name of a refusal.
 local id, from = ARGV[1], ARGV[2]
 local job = redis.call('HMGET', KEYS[1], 'timestamp', 'finishedOn', 'parentKey', 'priority', 'opts', 'rjk', 'gid')
 if not is_unchanged(KEYS[1], planned_job(1)) then return 'stale' end
+if is_superseded(string.sub(KEYS[1], 1, -#id - 1), planned_job(1), tonumber(ARGV[6])) then return 'superseded' end
 if job[7] then return 'in-group' end
 if from == 'delayed' and is_next_run(KEYS[11], id, job[6]) then return 'next-run' end
 -- Redis does not roll a script back, so whatever can fail on unexpected data comes before the first write.

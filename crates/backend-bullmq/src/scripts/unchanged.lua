@@ -1,5 +1,8 @@
 -- Shared by the scripts that change a planned job, for BullMQ and Bull.
 
+local CLOCK_SKEW_MAX_MS = 60000
+local SHALLOW_DEPTH = 100
+
 -- Returns the job whose five arguments start at ARGV[first], as it was read. See `planned_args` in `change.rs`.
 local function planned_job(first)
   return {id = ARGV[first], state = ARGV[first + 1], version = ARGV[first + 2], started = ARGV[first + 3], digest = ARGV[first + 4]}
@@ -93,11 +96,36 @@ local function locate(base, job, depth)
   return missing
 end
 
+-- Returns whether a finished job's entry is left over, and its hash holds a newer job with that ID. See also `superseded.rs`.
+local function is_superseded(base, job, depth)
+  local other_set = ({completed = 'failed', failed = 'completed'})[job.state]
+  local function score_in(set) return tonumber(redis.pcall('ZSCORE', base .. set, job.id) or '') end
+  local score = other_set and score_in(job.state)
+  if not score then return false end
+  local added, finished, key = unpack(redis.call('HMGET', base .. job.id, 'timestamp', 'finishedOn', 'deid'))
+  local has_same_end = tonumber(finished or '') == score
+  local lead = (tonumber(added or '') or 0) - score
+  if has_same_end and lead <= 0 then return false end
+  if (score_in(other_set) or 0) > score or score_in('delayed') or score_in('prioritized') or score_in('waiting-children') then
+    return true
+  end
+  -- A producer's fast clock can date every job after its end. Without more evidence, long lists are neither searched nor a reason to refuse.
+  local holds_key = key and redis.call('GET', base .. 'de:' .. key) == job.id and redis.call('PTTL', base .. 'de:' .. key) == -1
+  local is_newer = lead > 0 and (not has_same_end or holds_key or lead > CLOCK_SKEW_MAX_MS)
+  if has_same_end and not is_newer then depth = SHALLOW_DEPTH end
+  for _, state in ipairs({'active', 'waiting'}) do
+    local found = locate(base, {id = job.id, state = state}, depth)
+    if found and (found ~= 'too-deep' or is_newer) then return true end
+  end
+  return false
+end
+
 -- Returns why a job cannot be removed, as far as both libraries agree. Otherwise returns nil and the results of `locate`.
 local function removal_refusal(base, job, depth)
   if not is_unchanged(base .. job.id, job) or not matches_copy(base, job) then return 'stale' end
   if job.state ~= 'gone' and not is_job(base .. job.id, job.state ~= 'in-no-list') then return 'not-a-job' end
   if redis.call('EXISTS', base .. job.id .. ':lock') == 1 then return 'locked' end
+  if is_superseded(base, job, depth) then return 'superseded' end
   local from, direction = locate(base, job, depth)
   -- The caller has searched the whole list for a job that is in no list, and nothing can return such a job to one.
   if job.state == 'in-no-list' then return from and from ~= 'too-deep' and 'stale' or nil end

@@ -3,6 +3,7 @@
 use super::script;
 use crate::changes::change::{outcome, planned_args};
 use crate::jobs::bull_links::RETRY_COMPLETED;
+use crate::layout::waiting::SEARCH_DEPTH;
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::Keyspace;
 use onceover_backend::{Error, Job, JobState, Outcome};
@@ -14,7 +15,7 @@ pub async fn run_job(conn: &Connection, keyspace: &Keyspace, job: &Job) -> Resul
         return Ok(Outcome::Refused(RETRY_COMPLETED.to_owned()));
     }
     let (planned, now) = (planned_args(job), crate::now(conn).await?.to_string());
-    let args: Vec<&str> = planned.iter().chain([&now]).map(String::as_str).collect();
+    let args: Vec<&str> = planned.iter().chain([&now]).map(String::as_str).chain([SEARCH_DEPTH]).collect();
     Ok(outcome(&script::run(conn, keyspace, include_str!("scripts/run.lua"), &args).await?))
 }
 

@@ -1,6 +1,6 @@
 -- Removes jobs that are still as they were read.
 -- ARGV: as for BullMQ's `remove.lua`
--- Returns "applied", "stale", "locked" or "too-deep" for each job.
+-- Returns "applied", "stale", "superseded", "locked" or "too-deep" for each job.
 local outcomes = {}
 for first = 4, #ARGV, 7 do
   local job = planned_removal(first)

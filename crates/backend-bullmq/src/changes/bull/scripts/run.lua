@@ -1,8 +1,9 @@
 -- Promotes a delayed job, or retries a failed one.
--- ARGV: the planned job, now
--- Returns "applied", "stale" or "locked".
+-- ARGV: the planned job, now, list entries to search from each end
+-- Returns "applied", "stale", "superseded" or "locked".
 local id, set = ARGV[1], ARGV[2]
 if not is_unchanged(base .. id, planned_job(1)) or not redis.call('ZSCORE', base .. set, id) then return 'stale' end
+if is_superseded(base, planned_job(1), tonumber(ARGV[7])) then return 'superseded' end
 local job = redis.call('HMGET', base .. id, 'priority', 'opts')
 write('ZREM', base .. set, id)
 if set == 'delayed' then

@@ -1,0 +1,102 @@
+"""A finished job's entry stays in Redis if a newer job takes its ID. No change to that entry may delete or repeat the newer job."""
+import pytest
+
+from conformance.drivers import HOUR
+from conformance.test_deferred_ids import defer, words
+from conformance.test_saved_jobs import copies, in_queue, on, rows, run
+from kit.assertions import contains, until
+from kit.prompt import Prompt
+
+pytestmark = pytest.mark.usefixtures("shared_files")
+REFUSAL = "A newer job seems to have this ID"
+
+
+def add_finished(t, state, job="next"):
+    """Adds a finished job, and waits until no newer job can have its times."""
+    t.server.add_in_state("q", state, jobId=job)
+    finished_at = int(t.server.redis("ZSCORE", f"bull:q:{state}", job))
+    until("the clock has moved on", lambda: int(t.server.redis("TIME")[0]) * 1000 + int(t.server.redis("TIME")[1]) // 1000 > finished_at + 1)
+
+
+def add_backlog(t, *commands):
+    """Puts more IDs at these ends of the waiting list than a script searches."""
+    for command in commands:
+        t.server.redis("EVAL", f"for n = 1, 10001 do redis.call('{command}', KEYS[1], 'backlog-' .. n) end", 1, "bull:q:wait")
+
+
+def listed(t, state):
+    return [row["id"] for row in rows(*in_queue(t, "jobs", "--state", state))]
+
+
+def clean(t, state):
+    return in_queue(t, "clean", "--state", state, "--older-than", "0s")
+
+
+@on("bullmq", "bull")
+@pytest.mark.parametrize(("old", "new"), [("completed", "waiting"), ("completed", "delayed"), ("completed", "failed"),
+                                          ("failed", "waiting"), ("failed", "completed")])
+def test_a_job_that_reuses_the_id_of_a_deleted_hash_is_left_alone(t, old, new):
+    add_finished(t, old)
+    t.server.redis("DEL", "bull:q:next")
+    t.server.add_in_state("q", new, jobId="next", data={"n": "new"})
+    assert (listed(t, old), listed(t, new)) == ([], ["next"])
+    run(*clean(t, old), "--yes")
+    run(*in_queue(t, "remove", "--all", "--state", old, "--yes"), code=3)
+    run(*in_queue(t, "retry", "--all", "--state", old, "--yes"), code=None)
+    assert (t.server.data("q", "next"), t.server.redis("LLEN", "bull:q:wait")) == ({"n": "new"}, int(new == "waiting"))
+
+
+@on("bullmq")
+@pytest.mark.parametrize("old", ["completed", "failed"])
+def test_a_job_that_a_deferred_add_has_overwritten_is_waiting(t, old):
+    owner = defer(t)
+    add_finished(t, old)
+    t.server.complete("q", owner)
+    assert "next" not in listed(t, old)
+    answers = [rows(*in_queue(t, "why", text))[0] for text in ("next", "k")]
+    assert [(answer["ownerState"], answer["stuck"]) for answer in answers] == [("waiting", False)] * 2
+    run(*clean(t, old), "--yes")
+    run(*in_queue(t, "remove", "next", "--state", "waiting", "--yes"))
+    assert [(row["state"], row["data"]) for row in copies(t.address)] == [("waiting", {"n": "deferred"})]
+
+
+@on("bullmq")
+def test_a_job_that_is_overwritten_during_the_prompt_is_not_cleaned(t):
+    owner = defer(t)
+    add_finished(t, "completed")
+    prompt = Prompt(*clean(t, "completed"))
+    t.server.complete("q", owner)
+    contains(prompt.confirm()[2], REFUSAL)
+    assert t.server.data("q", t.server.take("q")) == {"n": "deferred"}
+
+
+@on("bull")
+def test_a_job_with_a_generated_id_is_not_cleaned_with_the_job_that_it_overwrote(t):
+    add_finished(t, "completed", "2")
+    assert t.server.add("q", {"n": "new"}) == "2"
+    run(*clean(t, "completed"), "--yes")
+    assert t.server.data("q", "2") == {"n": "new"}
+
+
+@on("bullmq", "bull")
+def test_a_newer_job_in_the_middle_of_a_backlog_is_left_alone(t):
+    add_finished(t, "failed")
+    t.server.redis("DEL", "bull:q:next")
+    t.server.add("q", {"n": "new"}, jobId="next")
+    add_backlog(t, "LPUSH", "RPUSH")
+    for command in (clean(t, "failed"), in_queue(t, "retry", "--all")):
+        contains(words(run(*command, "--yes", code=None)), REFUSAL)
+    assert (t.server.data("q", "next"), t.server.redis("LLEN", "bull:q:wait")) == ({"n": "new"}, 20_003)
+
+
+@on("bullmq")
+@pytest.mark.parametrize(("lead_ms", "has_backlog"), [(30_000, True), (HOUR, False)])
+def test_a_fast_producer_clock_hides_no_job(t, lead_ms, has_backlog):
+    timestamp = int(t.server.redis("TIME")[0]) * 1000 + lead_ms
+    jobs = {state: t.server.add_in_state("q", state, key=state, timestamp=timestamp) for state in ("completed", "failed")}
+    if has_backlog:
+        add_backlog(t, "LPUSH", "RPUSH")
+    assert {state: listed(t, state) for state in jobs} == {state: [job] for state, job in jobs.items()}
+    run(*clean(t, "completed"), "--yes")
+    run(*in_queue(t, "retry", jobs["failed"], "--yes"))
+    assert [t.server.state("q", job) for job in jobs.values()] == [None, "waiting"]
