@@ -157,7 +157,8 @@ async fn release(server: &McpServer, named: NamedQueue, args: &ReleaseArgs) -> R
     keys::check_discard(&named.backend, &key, deferred).map_err(error_message)?;
     let previewed = keys::plan_release(&named.backend, std::slice::from_ref(&key), deferred);
     summary.extend(forecast(&named.backend, &previewed).await.map(|copies| format!("\n{}", copies.text)));
-    let target = (queue, &args.key, owner, key.has_deferred_add, args.drop_deferred);
+    let dropped = deferred.is_discarded(&key).then(|| key.deferred_version.clone());
+    let target = (queue, &args.key, owner, key.has_deferred_add, dropped);
     if let Some(response) = args.guard.intercept_release(&summary, &target, &mut key) {
         return response;
     }
