@@ -85,7 +85,7 @@ impl Guarded {
         let outcomes = self.backend.release(&keys, drop_deferred).await;
         for (key, outcome) in keys.iter().zip(outcomes.iter().flatten()) {
             if let (Some(store), Outcome::Applied | Outcome::Unknown(_)) = (&saved.store, outcome) {
-                store.record_release(key);
+                store.record_release(key, drop_deferred);
             }
         }
         saved.settle(outcomes.as_deref());

@@ -83,7 +83,7 @@ pub trait CopyStore: Send + Sync {
     /// Counts removed jobs, whether or not they have copies.
     fn record_progress(&self, removed: u64);
 
-    fn record_release(&self, key: &Key);
+    fn record_release(&self, key: &Key, drop_deferred: bool);
 }
 
 /// A job that has no copy.

@@ -76,14 +76,17 @@ pub struct ReleasedKey {
     pub owner: Option<String>,
     /// The remaining time at the preview.
     pub ttl_ms: Option<u64>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub dropped_deferred_add: bool,
 }
 
 impl ReleasedKey {
-    /// Returns a sentence. `duration` formats milliseconds.
+    /// Returns complete sentences. `duration` formats milliseconds.
     pub fn describe(&self, duration: impl Fn(u64) -> String) -> String {
-        let Some(owner) = &self.owner else { return format!("No job held {}.", quoted(&self.key)) };
+        let dropped = if self.dropped_deferred_add { " Its deferred add was deleted." } else { "" };
+        let Some(owner) = &self.owner else { return format!("No job held {}.{dropped}", quoted(&self.key)) };
         let ttl = self.ttl_ms.map_or_else(|| "without a TTL".to_owned(), |ttl| format!("with {} left", duration(ttl)));
-        format!("Job {} held {} {ttl}.", quoted(owner), quoted(&self.key))
+        format!("Job {} held {} {ttl}.{dropped}", quoted(owner), quoted(&self.key))
     }
 }
 
@@ -388,11 +391,16 @@ impl CopyStore for Archive {
         self.receipt.lock().applied += removed;
     }
 
-    fn record_release(&self, key: &Key) {
+    fn record_release(&self, key: &Key, drop_deferred: bool) {
         let released = &mut self.receipt.lock().released;
         if released.len() < RELEASED_KEYS_MAX {
             let owner = key.owner.as_ref().map(|owner| shortened(&owner.id, NAME_CHARS_MAX));
-            released.push(ReleasedKey { key: shortened(&key.key, NAME_CHARS_MAX), owner, ttl_ms: key.ttl_ms });
+            released.push(ReleasedKey {
+                key: shortened(&key.key, NAME_CHARS_MAX),
+                owner,
+                ttl_ms: key.ttl_ms,
+                dropped_deferred_add: drop_deferred && key.has_deferred_add,
+            });
         }
     }
 }
