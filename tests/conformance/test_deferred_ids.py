@@ -19,11 +19,15 @@ REFUSAL = "has a deferred add with the same job ID"
 UNCHECKED = "Cannot check whether a deferred add has the same job ID"
 
 
+def deferring(t):
+    if isinstance(t.server, BullMq):
+        return {"deduplication": {"id": "k", "keepLastIfActive": True}}
+    return {"uniqueKey": "k", "dedup": {"keepLastIfActive": True}}
+
+
 def defer(t, queue="q", **owner_options):
     """Defers an add with the ID `next`, and returns the owner of its key."""
-    options = {"uniqueKey": "k", "dedup": {"keepLastIfActive": True}}
-    if isinstance(t.server, BullMq):
-        options = {"deduplication": {"id": "k", "keepLastIfActive": True}}
+    options = deferring(t)
     owner = t.server.add_in_state(queue, "active", **options, **owner_options)
     t.server.add(queue, {"n": "deferred"}, jobId="next", **options)
     return owner
@@ -179,6 +183,32 @@ def test_mcp_drops_a_deferred_add_only_as_previewed(t):
         assert t.server.redis("EXISTS", "bull:q:de:k", "bull:q:dn:k") == 2
         assert mcp.call("release_key", **release, plan=text.split('"')[-2], drop_deferred=True)[0]
     assert (t.server.redis("EXISTS", "bull:q:de:k", "bull:q:dn:k"), len(copies(t.address))) == (0, 1)
+
+
+@on_affected
+def test_a_plan_does_not_drop_a_newer_deferred_add(t):
+    release = {"queue": "q", "key": "k", "owner": defer(t), "drop_deferred": True}
+    with Mcp("mcp", t.address, "--allow-changes", "--no-save") as mcp:
+        plan = mcp.call("release_key", **release, preview=True)[1].split('"')[-2]
+        t.server.add("q", {"n": "newer"}, **deferring(t))
+        is_released, text = mcp.call("release_key", **release, plan=plan)
+        assert (is_released, t.server.owner("q", "k")) == (False, release["owner"])
+        assert mcp.call("release_key", **release, plan=text.split('"')[-2])[0]
+    assert [key.get("droppedDeferredAdd") for entry in rows("activity") for key in entry.get("released", [])] == [True]
+
+
+@on_affected
+def test_the_failed_job_can_be_saved_before_the_deferred_add_runs(t):
+    if isinstance(t.server, BullMq):
+        owner = defer(t)
+        t.server.add_in_state("q", "failed", jobId="next", data={"n": "failed"})
+    else:
+        t.server.add_in_state("q", "failed", jobId="next", data={"n": "failed"})
+        owner = defer(t)
+    contains(words(run(*in_queue(t, "retry", "next", "--yes"), code=3)), "first remove this job")
+    run(*in_queue(t, "remove", "next", "--yes"))
+    t.server.complete("q", owner)
+    assert (t.server.data("q", t.server.take("q")), [row["data"] for row in copies(t.address)]) == ({"n": "deferred"}, [{"n": "failed"}])
 
 
 @on("bullmq")

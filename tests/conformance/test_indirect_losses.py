@@ -251,7 +251,7 @@ def test_why_does_not_suggest_the_retry_of_an_expired_child(t):
     t.server.wire.call("FAIL", id=pulled["job"]["id"], token=pulled["token"], error="failed")
     [answer] = rows(*in_queue(t, "why", "k"))
     assert [fix["action"] for fix in answer["fixes"]] == ["release"]
-    contains(answer["explanation"], "cannot be retried now", "`ttl` has expired")
+    contains(answer["explanation"], "cannot be retried now", "`ttl` has expired", "only if it has the child's ID")
 
 
 @pytest.mark.parametrize("ttl", [None, HOUR])

@@ -6,8 +6,8 @@ use crate::budget::{DEFERRED_SEARCH_BYTES, DEFERRED_SEARCH_TIME, time_limit};
 use crate::deletions::of_key;
 use crate::search_budget::{EXPENSIVE_RESULT_MAX_AGE, QUICK_SEARCH_BYTES};
 use crate::{
-    AddJob, AddRequest, Backend, Consequence, Error, Guarded, Instant, Job, JobAction, JobChange, JobLinks, Key,
-    Prediction, QueueName, Result, SearchBudget,
+    AddJob, AddRequest, Backend, Consequence, Error, Guarded, Instant, Job, JobAction, JobChange, JobLinks, JobState,
+    Key, Prediction, QueueName, Result, SearchBudget,
 };
 use std::sync::Arc;
 use std::time::Duration;
@@ -58,7 +58,7 @@ impl DeferredSearch {
         }
         match self.competitor(&job.id, None) {
             Some(deferred) => {
-                links.unsupported.push((JobAction::Change(JobChange::Retry), deferred.refusal(is_on_redis)));
+                links.unsupported.push((JobAction::Change(JobChange::Retry), deferred.retry_refusal(job, is_on_redis)));
             }
             None => links.consequences.extend(self.warning()),
         }
@@ -74,9 +74,18 @@ impl DeferredId {
             if is_on_redis { "would overwrite this job" } else { "could be dropped as a duplicate of this job" };
         format!(
             "Key `{key}`{queue} has a deferred add with the same job ID, `{id}`, which {effect}. Its payload may be newer, so consider \
-             letting it run instead. To drop it and save a copy, release that key with `onceoverd release --drop-deferred`, or in MCP with \
-             `drop_deferred`."
+             letting it run instead. To drop it and save a copy, release that key with `onceoverd release --drop-deferred`, or with MCP's \
+             `release_key` and `drop_deferred`."
         )
+    }
+
+    /// Works like [`DeferredId::refusal`], for the retry of a job that already has the ID.
+    fn retry_refusal(&self, job: &Job, is_on_redis: bool) -> String {
+        let mut text = self.refusal(is_on_redis);
+        if job.state == JobState::Failed {
+            text += " If you let it run, first remove this job to save a copy, because the server would delete it.";
+        }
+        text
     }
 }
 
@@ -99,7 +108,7 @@ impl Guarded {
             return Ok(None);
         }
         let search = self.recent_search(&job.queue, &job.id, None, true).await?;
-        Ok(search.competitor(&job.id, None).map(|deferred| deferred.refusal(is_on_redis)))
+        Ok(search.competitor(&job.id, None).map(|deferred| deferred.retry_refusal(job, is_on_redis)))
     }
 
     pub(crate) async fn search_deferred_ids(&self, queue: &QueueName, is_quick: bool) -> Result<Arc<DeferredSearch>> {

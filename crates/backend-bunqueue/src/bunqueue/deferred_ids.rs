@@ -30,7 +30,9 @@ pub async fn find(client: &Client, queue: &str, search: &mut DeferredSearch) -> 
     for (QueueName { name, .. }, counts) in queues.iter().zip(&counts) {
         let jobs = unfinished_jobs(counts);
         if jobs > jobs_left {
-            reader.search.budget.mark_incomplete(format!("There are too many unfinished jobs to search `{name}`."));
+            reader.search.budget.mark_incomplete(format!(
+                "All queues share their job IDs, and there are too many unfinished jobs to search `{name}`."
+            ));
             unread.push((name, counts));
         } else if UNFINISHED.into_iter().any(|state| has_jobs(counts, state)) {
             jobs_left -= jobs;

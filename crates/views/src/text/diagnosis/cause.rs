@@ -97,7 +97,11 @@ pub fn explain(key: &Key, context: Context<'_>) -> String {
 fn retry_refusal(key: &Key, context: Context<'_>) -> Option<String> {
     let reason = context.cannot_retry?;
     let target = retry_target(key).filter(|target| target.state == JobState::Failed)?;
-    Some(format!("{} cannot be retried now. {reason}", capitalize(&job(target.id))))
+    let mut text = format!("{} cannot be retried now. {reason}", capitalize(&job(target.id)));
+    if target.is_child && !context.system.is_on_redis() {
+        text += " A new job unblocks the parent only if it has the child's ID. A replay keeps that ID only if it is a custom one.";
+    }
+    Some(text)
 }
 
 /// Says whether a worker still has an active owner.

@@ -13,7 +13,7 @@ pub struct RetryTarget<'a> {
     pub queue: &'a QueueName,
     pub id: &'a str,
     pub(super) state: JobState,
-    is_child: bool,
+    pub(super) is_child: bool,
 }
 
 /// Returns the fixes, starting with the one that lets the next add create a job.
