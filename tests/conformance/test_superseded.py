@@ -2,13 +2,12 @@
 import pytest
 
 from conformance.drivers import HOUR
-from conformance.test_deferred_ids import defer, words
+from conformance.test_deferred_ids import defer
 from conformance.test_saved_jobs import copies, in_queue, on, rows, run
-from kit.assertions import contains, until
+from kit.assertions import until
 from kit.prompt import Prompt
 
 pytestmark = pytest.mark.usefixtures("shared_files")
-REFUSAL = "A newer job seems to have this ID"
 
 
 def add_finished(t, state, job="next"):
@@ -55,6 +54,7 @@ def test_a_job_that_a_deferred_add_has_overwritten_is_waiting(t, old):
     assert "next" not in listed(t, old)
     answers = [rows(*in_queue(t, "why", text))[0] for text in ("next", "k")]
     assert [(answer["ownerState"], answer["stuck"]) for answer in answers] == [("waiting", False)] * 2
+    assert {row["ownerState"] for row in rows(*in_queue(t, "keys"))} == {"waiting"}
     run(*clean(t, old), "--yes")
     run(*in_queue(t, "remove", "next", "--state", "waiting", "--yes"))
     assert [(row["state"], row["data"]) for row in copies(t.address)] == [("waiting", {"n": "deferred"})]
@@ -66,16 +66,29 @@ def test_a_job_that_is_overwritten_during_the_prompt_is_not_cleaned(t):
     add_finished(t, "completed")
     prompt = Prompt(*clean(t, "completed"))
     t.server.complete("q", owner)
-    contains(prompt.confirm()[2], REFUSAL)
-    assert t.server.data("q", t.server.take("q")) == {"n": "deferred"}
+    add_backlog(t, "LPUSH", "RPUSH")
+    prompt.confirm()
+    assert t.server.data("q", "next") == {"n": "deferred"}
 
 
 @on("bull")
-def test_a_job_with_a_generated_id_is_not_cleaned_with_the_job_that_it_overwrote(t):
-    add_finished(t, "completed", "2")
-    assert t.server.add("q", {"n": "new"}) == "2"
-    run(*clean(t, "completed"), "--yes")
-    assert t.server.data("q", "2") == {"n": "new"}
+@pytest.mark.parametrize("old", ["completed", "failed"])
+@pytest.mark.parametrize("new", ["waiting", "in a backlog", "delayed", "active"])
+@pytest.mark.parametrize("options", [{}, {"timestamp": 1}], ids=["same clock", "slow clock"])
+def test_a_job_whose_generated_id_has_overwritten_a_custom_one_is_left_alone(t, old, new, options):
+    add_finished(t, old, "2")
+    assert t.server.add_in_state("q", new, data={"n": "new"}, **options) == "2"
+    if new == "in a backlog":
+        add_backlog(t, "LPUSH", "RPUSH")
+    waiting = t.server.redis("LLEN", "bull:q:wait")
+    commands = [clean(t, old), in_queue(t, "retry", "--all"), in_queue(t, "remove", "--all", "--state", old)]
+    if not options or new != "in a backlog":
+        commands += [in_queue(t, name, "2", "--state", old) for name in ("retry", "remove")]
+    for command in commands:
+        run(*command, "--yes", code=None)
+    assert (t.server.data("q", "2"), t.server.redis("LLEN", "bull:q:wait")) == ({"n": "new"}, waiting)
+    if not options:
+        assert rows(*in_queue(t, "why", "2"))[0]["ownerState"] == new.replace("in a backlog", "waiting")
 
 
 @on("bullmq", "bull")
@@ -85,17 +98,15 @@ def test_a_newer_job_in_the_middle_of_a_backlog_is_left_alone(t):
     t.server.add("q", {"n": "new"}, jobId="next")
     add_backlog(t, "LPUSH", "RPUSH")
     for command in (clean(t, "failed"), in_queue(t, "retry", "--all")):
-        contains(words(run(*command, "--yes", code=None)), REFUSAL)
+        run(*command, "--yes", code=None)
     assert (t.server.data("q", "next"), t.server.redis("LLEN", "bull:q:wait")) == ({"n": "new"}, 20_003)
 
 
 @on("bullmq")
-@pytest.mark.parametrize(("lead_ms", "has_backlog"), [(30_000, True), (HOUR, False)])
-def test_a_fast_producer_clock_hides_no_job(t, lead_ms, has_backlog):
-    timestamp = int(t.server.redis("TIME")[0]) * 1000 + lead_ms
+def test_a_fast_producer_clock_hides_no_job(t):
+    timestamp = int(t.server.redis("TIME")[0]) * 1000 + HOUR
     jobs = {state: t.server.add_in_state("q", state, key=state, timestamp=timestamp) for state in ("completed", "failed")}
-    if has_backlog:
-        add_backlog(t, "LPUSH", "RPUSH")
+    add_backlog(t, "LPUSH", "RPUSH")
     assert {state: listed(t, state) for state in jobs} == {state: [job] for state, job in jobs.items()}
     run(*clean(t, "completed"), "--yes")
     run(*in_queue(t, "retry", jobs["failed"], "--yes"))

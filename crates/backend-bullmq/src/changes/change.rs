@@ -61,10 +61,11 @@ pub async fn clean(servers: &Servers, batch: CleanBatch<'_>) -> Result<Cleaned, 
 
 /// Returns the script arguments that describe a job as it was read. See `scripts/unchanged.lua`.
 pub fn planned_args(job: &Job) -> [String; 5] {
-    let started_at = job.started_at.unwrap_or(0).to_string();
+    let added_at = job.added_at.map(|at| at.to_string()).unwrap_or_default();
+    let times = format!("{} {added_at}", job.started_at.unwrap_or(0));
     // A payload that is not UTF-8 is read as empty.
     let digest = job.data_digest().filter(|_| job.data.text() != Some("")).unwrap_or_default();
-    [job.id.clone(), job.state.as_str().to_owned(), job.version.clone(), started_at, digest]
+    [job.id.clone(), job.state.as_str().to_owned(), job.version.clone(), times, digest]
 }
 
 /// Adds the versions of the job's copies to [`planned_args`].
@@ -96,7 +97,7 @@ pub fn outcome(response: &Value) -> Outcome {
         Some("no-priorities") => Outcome::Refused(NO_PRIORITIES.to_owned()),
         Some("not-a-job") => Outcome::Refused("The Redis key with this ID holds other data, not a job.".to_owned()),
         Some("superseded") => Outcome::Refused(
-            "A newer job seems to have this ID, so the entry is left over from an earlier job. Try again when the newer job has finished."
+            "Redis also lists this ID in another state, so this entry is left over from an earlier job or run."
                 .to_owned(),
         ),
         Some("too-deep") => {

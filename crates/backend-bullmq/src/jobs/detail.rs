@@ -1,10 +1,10 @@
 //! Reads the details of one job.
 
 use crate::jobs::job_list::{gone, label, row};
+use crate::keys::libraries::Version;
 use crate::keys::owners;
 use crate::layout::fields::{self, Record, Selection};
 use crate::layout::snapshot::may_be_other_hash;
-use crate::layout::superseded::may_be_overwritten;
 use crate::layout::{children, flavor, job_hash, locks, logs, state};
 use crate::queues::counts::is_marker;
 use crate::queues::queue_list;
@@ -77,10 +77,11 @@ pub async fn read(
     if may_be_other_hash(id) && record.get("timestamp").is_none() {
         return Ok(None);
     }
-    let finished = record.text("finishedOn");
-    let may_be_newer = may_be_overwritten(record.text("deid"), record.text("timestamp"), finished);
+    let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
+    let is_finished =
+        record.get("finishedOn").is_some() && !may_be_newer(conn, keyspace, id, &record, &options).await?;
     let state = match status.state {
-        Some(state) if state.is_unfinished() || (finished.is_some() && !may_be_newer) => state,
+        Some(state) if state.is_unfinished() || is_finished => state,
         _ => match owners::read_job_id(conn, keyspace, id).await?.and_then(|row| row.owner) {
             Some(owner) => owner.state,
             None => return Ok(None),
@@ -92,7 +93,6 @@ pub async fn read(
     let (logs, logs_total) =
         logs::read(conn, &keyspace.logs_key(id), &record.version(), load.contains(&JobField::Logs)).await?;
     let (children, has_more_children) = children::read(conn, keyspace, id).await?;
-    let options: serde_json::Value = record.text("opts").and_then(|text| text.parse().ok()).unwrap_or_default();
     let mut job = flavor::of(conn, keyspace).await?.complete_job(row(keyspace, id, state, status.runs_at, &mut record));
     job.is_abandoned = status.state == Some(JobState::Active) && locks::is_expected(&job) && !status.is_locked;
     Ok(Some(JobDetail {
@@ -115,6 +115,22 @@ pub async fn read(
         edits: Vec::new(),
         may_fail: ["rdof", "idof"].iter().any(|name| options[name] == true),
     }))
+}
+
+/// Returns whether a job may have overwritten a finished one. Finding its state can then take a read of all waiting IDs, so a producer's
+/// fast clock alone is not enough.
+async fn may_be_newer(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    id: &str,
+    record: &Record,
+    options: &serde_json::Value,
+) -> Result<bool, Error> {
+    let can_be_deferred = options["de"]["keepLastIfActive"] == true;
+    if !state::may_be_overwritten(id, can_be_deferred, record.text("timestamp"), record.text("finishedOn")) {
+        return Ok(false);
+    }
+    Ok(can_be_deferred || Version::read(conn, keyspace).await?.accepts_numbers_as_ids())
 }
 
 async fn read_hash(conn: &Connection, hash: &str, load: &[JobField]) -> Result<Record, Error> {

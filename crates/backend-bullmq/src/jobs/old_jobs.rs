@@ -1,8 +1,10 @@
 //! Lists the jobs that a cleanup selects, oldest first.
 
 use crate::jobs::job_list::{Order, drop_removed, gone, identities, read_entries, row};
+use crate::jobs::superseded::SupersededEntries;
 use crate::layout::fields::{self, Selection};
-use crate::layout::{flavor, superseded};
+use crate::layout::flavor;
+
 use crate::queues::counts::is_marker;
 use crate::transport::budget::BATCH_SIZE;
 use crate::transport::connection::Connection;
@@ -20,6 +22,7 @@ pub struct OldJobs {
     cursor: ListCursor,
     gaps: Vec<Omission>,
     scanned: u64,
+    superseded: SupersededEntries,
 }
 
 impl OldJobs {
@@ -28,7 +31,16 @@ impl OldJobs {
             JobState::Waiting => vec![("wait", Order::ListFromRight), ("paused", Order::ListFromRight)],
             state => vec![(state.as_str(), Order::LowestFirst)],
         };
-        OldJobs { servers, keyspace, cleanup, collections, cursor: ListCursor::default(), gaps: Vec::new(), scanned: 0 }
+        OldJobs {
+            servers,
+            keyspace,
+            cleanup,
+            collections,
+            cursor: ListCursor::default(),
+            gaps: Vec::new(),
+            scanned: 0,
+            superseded: SupersededEntries::new(true),
+        }
     }
 
     async fn read(&self, conn: &Connection, ids: &[(String, Option<String>)]) -> Result<Vec<Job>, Error> {
@@ -69,7 +81,7 @@ impl Pages<Job> for OldJobs {
         let mut rows = self.read(&conn, &ids).await?;
         drop_removed(&mut rows, read_entries(&conn, &self.keyspace, name, order, &self.cursor)).await?;
         rows.retain(|job| self.is_old(job));
-        superseded::drop_rows(&conn, &self.keyspace, &mut rows, &ids).await?;
+        self.superseded.drop_rows(&conn, &self.keyspace, &mut rows, &ids).await?;
         self.scanned += entries.len() as u64;
         self.cursor.advance(&identities, BATCH_SIZE);
         let has_reached_cutoff = entries.len() < unseen;

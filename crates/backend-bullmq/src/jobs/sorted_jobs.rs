@@ -4,8 +4,8 @@
 //! The score of a finished job is its finish time. No job is added after it finishes, so those sets are rarely read far.
 
 use crate::jobs::job_list::{self, COLLECTIONS, Order};
+use crate::jobs::superseded::SupersededEntries;
 use crate::layout::flavor;
-use crate::layout::superseded;
 use crate::layout::unreadable::Undecodable;
 use crate::queues::counts::is_marker;
 use crate::queues::queue_list;
@@ -87,12 +87,14 @@ pub struct SortedJobs {
     returned: HashSet<String>,
     is_approximate: bool,
     undecodable: Undecodable,
+    superseded: SupersededEntries,
 }
 
 impl SortedJobs {
     pub fn new(servers: Servers, query: JobsQuery, order: JobOrder) -> SortedJobs {
         let state = query.states.first().copied().unwrap_or_default();
         SortedJobs {
+            superseded: SupersededEntries::new(query.is_for_change),
             servers,
             query,
             state,
@@ -209,7 +211,7 @@ impl SortedJobs {
         let unchanged =
             jobs.into_iter().zip(self.page.drain(..)).filter(|(job, (_, entry))| job.added_at == entry.added_at);
         let mut jobs = unchanged.map(|(job, _)| job).collect();
-        superseded::drop_rows(conn, keyspace, &mut jobs, &ids).await?;
+        self.superseded.drop_rows(conn, keyspace, &mut jobs, &ids).await?;
         Ok(jobs)
     }
 }

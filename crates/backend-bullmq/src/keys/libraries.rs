@@ -54,6 +54,11 @@ impl Version {
         self.0 < Some((6, 0, 0))
     }
 
+    /// Bull and the Python client, whose versions are unknown, accept them too.
+    pub fn accepts_numbers_as_ids(self) -> bool {
+        self.0 < Some((5, 0, 0))
+    }
+
     pub fn has_reschedule(self) -> bool {
         self.newest_feature() >= Some(Feature::Reschedule)
     }

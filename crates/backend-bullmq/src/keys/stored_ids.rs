@@ -147,13 +147,13 @@ impl StoredIds {
         Ok(jobs.first().and_then(job_id::is_generated) == Some(false))
     }
 
-    /// Returns rows for the jobs that still have the finish time of their entry, and the IDs that need a full read.
+    /// Returns rows for the jobs whose times match their entry, and the IDs that need a full read.
     async fn confirm_failed(&self, conn: &Connection, entries: Vec<Entry>) -> Result<(Vec<Key>, Vec<String>), Error> {
         let (records, now) = (self.read_jobs(conn, &entries, &[]).await?, crate::now(conn).await?);
         let (mut rows, mut others) = (Vec::new(), Vec::new());
         for ((failed_at, id), job) in entries.into_iter().zip(records).filter(|(_, job)| !job.is_empty()) {
             let time = |field| job.text(field)?.parse().ok();
-            if time("finishedOn") != Some(failed_at) {
+            if time("finishedOn") != Some(failed_at) || time("timestamp") > Some(failed_at) {
                 others.push(id);
                 continue;
             }

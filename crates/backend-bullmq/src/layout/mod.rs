@@ -16,7 +16,6 @@ pub mod scan;
 pub mod slices;
 pub mod snapshot;
 pub mod state;
-pub mod superseded;
 pub mod ties;
 pub mod unreadable;
 pub mod waiting;

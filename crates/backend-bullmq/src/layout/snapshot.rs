@@ -2,7 +2,6 @@
 //! between them.
 
 use crate::layout::state::{self, job_version};
-use crate::layout::superseded::may_be_overwritten;
 use crate::layout::waiting::LISTS;
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::Keyspace;
@@ -146,7 +145,7 @@ fn with_owner(key: Key, id: &str, results: &[Value], lists: Lists) -> Snapshot {
     let lengths: Vec<i64> = searches.chunks(2).filter_map(|search| number(&search[0])).collect();
     // A deferred add takes its key without a TTL.
     let may_be_newer =
-        key.ttl_ms.is_none() && may_be_overwritten(job_key.as_deref(), added.as_deref(), finished.as_deref());
+        key.ttl_ms.is_none() && state::may_be_overwritten(id, job_key.is_some(), added.as_deref(), finished.as_deref());
     let state = match status.state {
         _ if !exists => Some(JobState::Gone),
         _ if key.kind == KeyKind::Key && job_key.as_ref() != Some(&key.key) => Some(JobState::OtherJob),

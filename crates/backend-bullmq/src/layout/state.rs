@@ -1,5 +1,6 @@
 //! Determines a job's state. The commands must run in one transaction, because jobs move between lists.
 
+use crate::layout::job_id::counter_value;
 use crate::transport::keyspace::Keyspace;
 use crate::transport::value::{is_present, number, text};
 use onceover_backend::JobState;
@@ -49,6 +50,12 @@ pub fn parse(responses: &[Value]) -> Status {
     let runs_at =
         found.filter(|(state, _)| *state == JobState::Delayed).map(|(_, score)| (score / DELAYED_SCALE) as i64);
     Status { state: found.map(|(state, _)| state), runs_at, is_locked: number(lock) == Some(1) }
+}
+
+/// Returns whether a deferred add or a generated ID may have overwritten a finished job. The new job keeps the earlier one's `finishedOn`.
+pub fn may_be_overwritten(id: &str, can_be_deferred: bool, added: Option<&str>, finished: Option<&str>) -> bool {
+    let time = |text: Option<&str>| text?.parse::<i64>().ok();
+    (can_be_deferred || counter_value(id).is_some()) && time(added) > time(finished)
 }
 
 /// Extracts the timestamp from a delayed job's score.

@@ -1,11 +1,10 @@
 -- Shared by the scripts that change a planned job, for BullMQ and Bull.
 
-local CLOCK_SKEW_MAX_MS = 60000
-local SHALLOW_DEPTH = 100
-
 -- Returns the job whose five arguments start at ARGV[first], as it was read. See `planned_args` in `change.rs`.
 local function planned_job(first)
-  return {id = ARGV[first], state = ARGV[first + 1], version = ARGV[first + 2], started = ARGV[first + 3], digest = ARGV[first + 4]}
+  local job = {id = ARGV[first], state = ARGV[first + 1], version = ARGV[first + 2], digest = ARGV[first + 4]}
+  job.started, job.added = string.match(ARGV[first + 3], '(%S*) (%S*)')
+  return job
 end
 
 -- Works like `planned_job`, for the seven arguments of `removal_args`.
@@ -67,6 +66,8 @@ local function is_unchanged(hash, job)
   local exists = redis.call('EXISTS', hash) == 1
   if job.state == 'gone' or not exists then return job.state == 'gone' and not exists end
   local now = redis.call('HMGET', hash, 'timestamp', 'finishedOn', 'processedOn')
+  -- A job that overwrites a finished one keeps its other times.
+  if job.added ~= '' and tonumber(now[1] or '') ~= tonumber(job.added) then return false end
   return (now[2] or now[1] or '0') == job.version and (string.match(now[3] or '', '^%d+$') or '0') == job.started
     and has_content(hash, job, job.digest)
 end
@@ -96,26 +97,24 @@ local function locate(base, job, depth)
   return missing
 end
 
--- Returns whether a finished job's entry is left over, and its hash holds a newer job with that ID. See also `superseded.rs`.
+-- Caches whether a collection has this type. Most are empty, and in a Bull queue some of the names can be job IDs.
+local types = {}
+local function has_type(key, kind)
+  types[key] = types[key] or redis.call('TYPE', key).ok
+  return types[key] == kind
+end
+
+-- Returns whether a finished job's entry is left over, because its ID is also in another state. See also `superseded.rs`.
 local function is_superseded(base, job, depth)
   local other_set = ({completed = 'failed', failed = 'completed'})[job.state]
-  local function score_in(set) return tonumber(redis.pcall('ZSCORE', base .. set, job.id) or '') end
-  local score = other_set and score_in(job.state)
-  if not score then return false end
-  local added, finished, key = unpack(redis.call('HMGET', base .. job.id, 'timestamp', 'finishedOn', 'deid'))
-  local has_same_end = tonumber(finished or '') == score
-  local lead = (tonumber(added or '') or 0) - score
-  if has_same_end and lead <= 0 then return false end
-  if (score_in(other_set) or 0) > score or score_in('delayed') or score_in('prioritized') or score_in('waiting-children') then
-    return true
-  end
-  -- A producer's fast clock can date every job after its end. Without more evidence, long lists are neither searched nor a reason to refuse.
-  local holds_key = key and redis.call('GET', base .. 'de:' .. key) == job.id and redis.call('PTTL', base .. 'de:' .. key) == -1
-  local is_newer = lead > 0 and (not has_same_end or holds_key or lead > CLOCK_SKEW_MAX_MS)
-  if has_same_end and not is_newer then depth = SHALLOW_DEPTH end
-  for _, state in ipairs({'active', 'waiting'}) do
-    local found = locate(base, {id = job.id, state = state}, depth)
-    if found and (found ~= 'too-deep' or is_newer) then return true end
+  if not other_set then return false end
+  local function score_in(set) return has_type(base .. set, 'zset') and redis.call('ZSCORE', base .. set, job.id) end
+  -- The version of a finished job is the time of its last end.
+  if score_in(other_set) and tonumber(score_in(job.state) or '') ~= tonumber(job.version) then return true end
+  if score_in('delayed') or score_in('prioritized') or score_in('waiting-children') then return true end
+  for _, name in ipairs({'active', 'wait', 'paused'}) do
+    local function is_near_end(rank) return redis.call('LPOS', base .. name, job.id, 'RANK', rank, 'MAXLEN', depth) end
+    if has_type(base .. name, 'list') and (is_near_end(1) or is_near_end(-1)) then return true end
   end
   return false
 end
@@ -125,7 +124,9 @@ local function removal_refusal(base, job, depth)
   if not is_unchanged(base .. job.id, job) or not matches_copy(base, job) then return 'stale' end
   if job.state ~= 'gone' and not is_job(base .. job.id, job.state ~= 'in-no-list') then return 'not-a-job' end
   if redis.call('EXISTS', base .. job.id .. ':lock') == 1 then return 'locked' end
-  if is_superseded(base, job, depth) then return 'superseded' end
+  -- Unlike a waiting job, a finished one is not expected in a list. The jobs of a batch therefore share the depth.
+  local batch_size = math.floor(#ARGV / 7)
+  if is_superseded(base, job, math.ceil(depth / batch_size)) then return 'superseded' end
   local from, direction = locate(base, job, depth)
   -- The caller has searched the whole list for a job that is in no list, and nothing can return such a job to one.
   if job.state == 'in-no-list' then return from and from ~= 'too-deep' and 'stale' or nil end
