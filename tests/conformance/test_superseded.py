@@ -2,10 +2,11 @@
 import pytest
 
 from conformance.drivers import HOUR
-from conformance.test_deferred_ids import defer
+from conformance.test_deferred_ids import defer, words
 from conformance.test_saved_jobs import copies, in_queue, on, rows, run
-from kit.assertions import until
+from kit.assertions import contains, until
 from kit.prompt import Prompt
+from kit.proxy import Proxy
 
 pytestmark = pytest.mark.usefixtures("shared_files")
 
@@ -21,6 +22,11 @@ def add_backlog(t, *commands):
     """Puts more IDs at these ends of the waiting list than a script searches."""
     for command in commands:
         t.server.redis("EVAL", f"for n = 1, 10001 do redis.call('{command}', KEYS[1], 'backlog-' .. n) end", 1, "bull:q:wait")
+
+
+def record_version(t):
+    """BullMQ records its version only when it opens the queue, which an earlier test may have done."""
+    t.server.redis("HSET", "bull:q:meta", "version", "bullmq:6.0.0")
 
 
 def listed(t, state):
@@ -82,13 +88,44 @@ def test_a_job_whose_generated_id_has_overwritten_a_custom_one_is_left_alone(t, 
         add_backlog(t, "LPUSH", "RPUSH")
     waiting = t.server.redis("LLEN", "bull:q:wait")
     commands = [clean(t, old), in_queue(t, "retry", "--all"), in_queue(t, "remove", "--all", "--state", old)]
-    if not options or new != "in a backlog":
-        commands += [in_queue(t, name, "2", "--state", old) for name in ("retry", "remove")]
+    commands += [in_queue(t, name, "2", "--state", old) for name in ("retry", "remove")]
     for command in commands:
         run(*command, "--yes", code=None)
     assert (t.server.data("q", "2"), t.server.redis("LLEN", "bull:q:wait")) == ({"n": "new"}, waiting)
     if not options:
         assert rows(*in_queue(t, "why", "2"))[0]["ownerState"] == new.replace("in a backlog", "waiting")
+
+
+@on("bullmq")
+@pytest.mark.parametrize("old", ["completed", "failed"])
+def test_a_deferred_add_from_a_slow_clock_is_found_in_a_backlog(t, old):
+    owner = defer(t)
+    add_finished(t, old)
+    t.server.complete("q", owner)
+    t.server.redis("HSET", "bull:q:next", "timestamp", 1)
+    record_version(t)
+    add_backlog(t, "LPUSH", "RPUSH")
+    contains(words(run(*in_queue(t, "remove", "next"), code=3)), "left over from an earlier job")
+    t.connect(allow_changes=True)
+    preview = t.rpc("jobsPreview", action="remove", jobs={"by": "ids", "ids": ["q/next"]})
+    assert (preview["possible"], "left over from an earlier job" in str(preview)) == (0, True)
+    for command in (clean(t, old), in_queue(t, "retry", "next", "--state", old), in_queue(t, "remove", "--all", "--state", old)):
+        run(*command, "--yes", code=None)
+    assert (t.server.data("q", "next"), t.server.redis("LLEN", "bull:q:wait")) == ({"n": "deferred"}, 20_003)
+
+
+@on("bullmq")
+def test_an_ordinary_change_does_not_read_the_backlog(t):
+    jobs = {state: t.server.add_in_state("q", state, key=state, ttl=HOUR) for state in ("completed", "failed")}
+    add_backlog(t, "LPUSH", "RPUSH")
+    record_version(t)
+    with Proxy(t.server.port) as proxy:
+        t.address = t.server.address(proxy.port)
+        run(*clean(t, "completed"), "--yes")
+        run(*in_queue(t, "remove", jobs["failed"], "--yes"))
+    assert [t.server.state("q", job) for job in jobs.values()] == [None, None]
+    # The backlog's IDs have 380 kB.
+    assert proxy.total < 100_000
 
 
 @on("bullmq", "bull")

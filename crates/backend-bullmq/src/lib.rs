@@ -20,7 +20,7 @@ use crate::adds::{add_log, bull_adds, job_end, live_adds, past_adds};
 use crate::changes::{
     add, change, control, copies, flow_removal, flow_replay, purge, release, replay, schedule_template,
 };
-use crate::jobs::{detail, flow_nodes, job_list, links, old_jobs, parents, sorted_jobs};
+use crate::jobs::{detail, flow_nodes, job_list, links, old_jobs, parents, sorted_jobs, superseded};
 use crate::keys::{bull_job_ids, key_changes, key_scan, lookup, twins};
 use crate::layout::flavor;
 use crate::queues::discovery::Discovery;
@@ -319,6 +319,10 @@ impl Writer for BullMq {
 
     async fn read_deferred_add(&self, owner: &Job) -> CopyRead {
         copies::read_deferred_add(&self.servers, owner).await
+    }
+
+    async fn find_superseded(&self, jobs: &[Job]) -> Result<Vec<bool>, Error> {
+        superseded::find(&self.servers, jobs).await
     }
 
     async fn find_deferred_ids(&self, queue: &QueueName, search: &mut DeferredSearch) -> Result<(), Error> {

@@ -284,6 +284,10 @@ impl Writer for Labeled {
         Ok(self.inner.read_deferred_add(&owner.unlabeled()).await?.labeled(self.system))
     }
 
+    async fn find_superseded(&self, jobs: &[Job]) -> Result<Vec<bool>> {
+        self.inner.find_superseded(&unlabeled(jobs)).await
+    }
+
     async fn find_deferred_ids(&self, queue: &QueueName, search: &mut crate::DeferredSearch) -> Result<()> {
         self.inner.find_deferred_ids(&queue.unlabeled(), search).await
     }

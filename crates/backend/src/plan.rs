@@ -131,9 +131,11 @@ impl Guarded {
         self.backend.forget_links();
         let (action, capabilities) = (JobAction::Change(change), self.capabilities());
         let (mut skipped, mut open) = (Vec::new(), Vec::new());
-        for job in jobs {
+        let superseded = self.read(self.backend.find_superseded(&jobs)).await?;
+        for (job, is_superseded) in jobs.into_iter().zip(superseded) {
             match action.refusal_by_state(&capabilities, &job).or_else(|| refusal(&job)) {
                 Some(refusal) => skipped.push((job, refusal)),
+                None if is_superseded => skipped.push((job, Refusal::Superseded)),
                 None => open.push(job),
             }
         }

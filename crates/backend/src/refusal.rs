@@ -99,7 +99,9 @@ pub enum Refusal {
     /// The job is listed, but its record does not exist.
     #[error("The job's record no longer exists. Only its ID can be removed.")]
     Gone,
-    #[error("The job is active and locked by a worker.")]
+    #[error("Redis also lists this ID in another state, so this entry is left over from an earlier job or run.")]
+    Superseded,
+    #[error("The job is locked by a worker.")]
     Locked,
     #[error(
         "The job belongs to a flow, and the job that needs it would wait forever or run without it. If this job has failed, retry it. In a bunqueue queue, remove the waiting job first, or select both. For BullMQ, use Remove flow in the UI."

@@ -46,6 +46,11 @@ pub trait Writer: Backend {
         Err(self.capabilities().unsupported(Capability::Replay))
     }
 
+    /// Returns for each job whether it is listed as finished although a job with its ID is waiting. Changes nothing.
+    async fn find_superseded(&self, jobs: &[Job]) -> Result<Vec<bool>> {
+        Ok(vec![false; jobs.len()])
+    }
+
     /// Searches for the deferred adds that would compete with a job of this queue for its custom ID. Changes nothing.
     async fn find_deferred_ids(&self, _queue: &QueueName, _search: &mut DeferredSearch) -> Result<()> {
         Ok(())

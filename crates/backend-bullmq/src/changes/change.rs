@@ -96,10 +96,7 @@ pub fn outcome(response: &Value) -> Outcome {
         Some("in-group") => Refusal::InGroup.into(),
         Some("no-priorities") => Outcome::Refused(NO_PRIORITIES.to_owned()),
         Some("not-a-job") => Outcome::Refused("The Redis key with this ID holds other data, not a job.".to_owned()),
-        Some("superseded") => Outcome::Refused(
-            "Redis also lists this ID in another state, so this entry is left over from an earlier job or run."
-                .to_owned(),
-        ),
+        Some("superseded") => Refusal::Superseded.into(),
         Some("too-deep") => {
             Outcome::Refused("The job is too deep in a long list. Searching for it would block Redis.".to_owned())
         }

@@ -1,7 +1,7 @@
 //! Lists and searches jobs.
 
 use crate::jobs::detail;
-use crate::jobs::superseded::SupersededEntries;
+use crate::jobs::superseded;
 use crate::layout::fields::{self, Record, Selection};
 use crate::layout::flavor;
 use crate::layout::state::{self, job_version};
@@ -78,13 +78,11 @@ pub struct Jobs {
     scanned: u64,
     unsearched: u64,
     undecodable: Undecodable,
-    superseded: SupersededEntries,
 }
 
 impl Jobs {
     pub fn new(discovery: Discovery, query: JobsQuery) -> Jobs {
         Jobs {
-            superseded: SupersededEntries::new(query.is_for_change),
             discovery,
             query,
             queues: VecDeque::new(),
@@ -165,7 +163,7 @@ impl Jobs {
         let skip_data = self.query.skip_data && self.query.search.as_ref().is_none_or(|search| !search.reads_data());
         let mut rows = read(conn, keyspace, &ids, *state, skip_data, self.query.data_bytes_max).await?;
         drop_removed(&mut rows, read_entries(conn, keyspace, name, *order, &self.cursor)).await?;
-        self.superseded.drop_rows(conn, keyspace, &mut rows, &ids).await?;
+        superseded::drop_rows(conn, keyspace, &mut rows, &ids).await?;
         // Bull and BullMQ 4 accept a number as a custom ID, so only the options show whether the IDs can order a retry or a promotion.
         let is_sorted = matches!(state, JobState::Delayed | JobState::Failed | JobState::Completed);
         if self.query.with_options || (self.query.is_for_change && is_sorted) {

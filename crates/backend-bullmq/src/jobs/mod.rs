@@ -8,4 +8,4 @@ pub mod links;
 pub mod old_jobs;
 pub mod parents;
 pub mod sorted_jobs;
-mod superseded;
+pub mod superseded;

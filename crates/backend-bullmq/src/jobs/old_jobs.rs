@@ -1,10 +1,9 @@
 //! Lists the jobs that a cleanup selects, oldest first.
 
 use crate::jobs::job_list::{Order, drop_removed, gone, identities, read_entries, row};
-use crate::jobs::superseded::SupersededEntries;
+use crate::jobs::superseded::{self, BacklogSearch};
 use crate::layout::fields::{self, Selection};
 use crate::layout::flavor;
-
 use crate::queues::counts::is_marker;
 use crate::transport::budget::BATCH_SIZE;
 use crate::transport::connection::Connection;
@@ -22,7 +21,7 @@ pub struct OldJobs {
     cursor: ListCursor,
     gaps: Vec<Omission>,
     scanned: u64,
-    superseded: SupersededEntries,
+    backlog: BacklogSearch,
 }
 
 impl OldJobs {
@@ -39,7 +38,7 @@ impl OldJobs {
             cursor: ListCursor::default(),
             gaps: Vec::new(),
             scanned: 0,
-            superseded: SupersededEntries::new(true),
+            backlog: BacklogSearch::default(),
         }
     }
 
@@ -81,7 +80,9 @@ impl Pages<Job> for OldJobs {
         let mut rows = self.read(&conn, &ids).await?;
         drop_removed(&mut rows, read_entries(&conn, &self.keyspace, name, order, &self.cursor)).await?;
         rows.retain(|job| self.is_old(job));
-        self.superseded.drop_rows(&conn, &self.keyspace, &mut rows, &ids).await?;
+        superseded::drop_rows(&conn, &self.keyspace, &mut rows, &ids).await?;
+        self.backlog.prepare(&conn, &self.keyspace, &rows).await?;
+        rows.retain(|job| !self.backlog.is_superseded(&self.keyspace, job));
         self.scanned += entries.len() as u64;
         self.cursor.advance(&identities, BATCH_SIZE);
         let has_reached_cutoff = entries.len() < unseen;

@@ -4,7 +4,7 @@
 //! The score of a finished job is its finish time. No job is added after it finishes, so those sets are rarely read far.
 
 use crate::jobs::job_list::{self, COLLECTIONS, Order};
-use crate::jobs::superseded::SupersededEntries;
+use crate::jobs::superseded;
 use crate::layout::flavor;
 use crate::layout::unreadable::Undecodable;
 use crate::queues::counts::is_marker;
@@ -87,14 +87,12 @@ pub struct SortedJobs {
     returned: HashSet<String>,
     is_approximate: bool,
     undecodable: Undecodable,
-    superseded: SupersededEntries,
 }
 
 impl SortedJobs {
     pub fn new(servers: Servers, query: JobsQuery, order: JobOrder) -> SortedJobs {
         let state = query.states.first().copied().unwrap_or_default();
         SortedJobs {
-            superseded: SupersededEntries::new(query.is_for_change),
             servers,
             query,
             state,
@@ -211,7 +209,7 @@ impl SortedJobs {
         let unchanged =
             jobs.into_iter().zip(self.page.drain(..)).filter(|(job, (_, entry))| job.added_at == entry.added_at);
         let mut jobs = unchanged.map(|(job, _)| job).collect();
-        self.superseded.drop_rows(conn, keyspace, &mut jobs, &ids).await?;
+        superseded::drop_rows(conn, keyspace, &mut jobs, &ids).await?;
         Ok(jobs)
     }
 }

@@ -2,12 +2,14 @@
 //! evicted, deleted by hand, or overwritten by a deferred add or a generated ID. See also `is_superseded` in `scripts/unchanged.lua`.
 
 use crate::keys::libraries::Version;
+use crate::keys::owners::key_batches;
 use crate::layout::job_id::counter_value;
 use crate::layout::state;
 use crate::layout::waiting::{LISTS, WaitingJobs};
 use crate::transport::connection::Connection;
 use crate::transport::keyspace::Keyspace;
-use crate::transport::value::is_present;
+use crate::transport::servers::Servers;
+use crate::transport::value::{is_present, list, number, text};
 use onceover_backend::{Error, Job, JobState};
 use redis::Pipeline;
 use std::collections::{HashMap, HashSet};
@@ -15,58 +17,96 @@ use std::collections::{HashMap, HashSet};
 /// List entries searched from each end for each suspect job. A producer's fast clock can make every job suspect.
 const SEARCH_DEPTH: usize = 500;
 
-/// Filters the pages of one job list.
-pub struct SupersededEntries {
-    /// Set if the list is for a change, which must not miss a job in the middle of a backlog.
-    waiting: Option<WaitingJobs>,
-    /// Whether each queue's library accepts a number as a custom ID.
-    has_custom_numbers: HashMap<Keyspace, bool>,
+/// Drops the finished jobs that a quick search finds in another state. `entries` has the ID and score with which each job was listed.
+pub async fn drop_rows(
+    conn: &Connection,
+    keyspace: &Keyspace,
+    rows: &mut Vec<Job>,
+    entries: &[(String, Option<String>)],
+) -> Result<(), Error> {
+    let scores: HashMap<&String, &Option<String>> = entries.iter().map(|(id, score)| (id, score)).collect();
+    let mut suspects = Vec::new();
+    for job in rows.iter().filter(|job| is_finished(job)) {
+        let score = scores.get(&job.id).and_then(|score| score.as_deref()?.parse::<i64>().ok());
+        if job.finished_at != score || job.added_at > score {
+            suspects.push(job);
+        }
+    }
+    let superseded = find_in_other_states(conn, keyspace, &suspects).await?;
+    rows.retain(|job| !superseded.contains(&job.id));
+    Ok(())
 }
 
-impl SupersededEntries {
-    pub fn new(is_for_change: bool) -> SupersededEntries {
-        SupersededEntries { waiting: is_for_change.then(WaitingJobs::default), has_custom_numbers: HashMap::new() }
+/// Implements [`Writer::find_superseded`](onceover_backend::Writer::find_superseded).
+pub async fn find(servers: &Servers, jobs: &[Job]) -> Result<Vec<bool>, Error> {
+    let mut search = BacklogSearch::default();
+    let mut found = Vec::with_capacity(jobs.len());
+    for same_queue in jobs.chunk_by(|a, b| a.queue == b.queue) {
+        let keyspace = Keyspace::from(&same_queue[0].queue);
+        search.prepare(&servers.for_queue(&keyspace).await?, &keyspace, same_queue).await?;
+        found.extend(same_queue.iter().map(|job| search.is_superseded(&keyspace, job)));
     }
+    Ok(found)
+}
 
-    /// Drops the finished jobs that are found in another state. `entries` has the ID and score with which each job was listed.
-    pub async fn drop_rows(
-        &mut self,
-        conn: &Connection,
-        keyspace: &Keyspace,
-        rows: &mut Vec<Job>,
-        entries: &[(String, Option<String>)],
-    ) -> Result<(), Error> {
-        let scores: HashMap<&String, &Option<String>> = entries.iter().map(|(id, score)| (id, score)).collect();
-        let mut suspects = Vec::new();
-        let mut has_numbers = false;
-        for job in rows.iter().filter(|job| is_finished(job)) {
-            let score = scores.get(&job.id).and_then(|score| score.as_deref()?.parse::<i64>().ok());
-            if job.finished_at != score || job.added_at > score {
-                suspects.push(job);
-            }
-            has_numbers |= counter_value(&job.id).is_some();
-        }
-        let superseded = find_in_other_states(conn, keyspace, &suspects).await?;
-        // Times cannot rule out a generated ID that has overwritten a custom one, because they come from different clocks.
-        let needs_lists = !suspects.is_empty() || (has_numbers && self.has_custom_numbers(conn, keyspace).await?);
-        rows.retain(|job| !superseded.contains(&job.id));
-        if let Some(waiting) = &mut self.waiting {
-            if needs_lists && !waiting.knows(keyspace) {
-                waiting.load(conn, keyspace).await?;
-            }
-            rows.retain(|job| !is_finished(job) || !waiting.contains(keyspace, &job.id));
+/// Looks for the finished jobs of one plan among all waiting jobs. A script can search only the ends of a long list.
+#[derive(Default)]
+pub struct BacklogSearch {
+    waiting: WaitingJobs,
+    versions: HashMap<Keyspace, Version>,
+}
+
+impl BacklogSearch {
+    /// Reads a queue's waiting IDs at most once, and only if one of these jobs can be among them.
+    pub async fn prepare(&mut self, conn: &Connection, keyspace: &Keyspace, jobs: &[Job]) -> Result<(), Error> {
+        let finished: Vec<&Job> = jobs.iter().filter(|job| is_finished(job)).collect();
+        if !self.waiting.knows(keyspace) && self.may_be_waiting(conn, keyspace, &finished).await? {
+            self.waiting.load(conn, keyspace).await?;
         }
         Ok(())
     }
 
-    /// Returns `false` without a read if the list is not for a change.
-    async fn has_custom_numbers(&mut self, conn: &Connection, keyspace: &Keyspace) -> Result<bool, Error> {
-        if self.waiting.is_some() && !self.has_custom_numbers.contains_key(keyspace) {
-            let version = Version::read(conn, keyspace).await?;
-            self.has_custom_numbers.insert(keyspace.clone(), version.accepts_numbers_as_ids());
-        }
-        Ok(self.has_custom_numbers.get(keyspace) == Some(&true))
+    pub fn is_superseded(&self, keyspace: &Keyspace, job: &Job) -> bool {
+        is_finished(job) && self.waiting.contains(keyspace, &job.id)
     }
+
+    /// Checks for each way to reuse an ID. It compares no times, because they come from different clocks.
+    async fn may_be_waiting(&mut self, conn: &Connection, keyspace: &Keyspace, jobs: &[&Job]) -> Result<bool, Error> {
+        // A job whose ID was free has no end.
+        if jobs.iter().any(|job| job.finished_at.is_none()) {
+            return Ok(true);
+        }
+        // A generated ID can overwrite a custom one.
+        if jobs.iter().any(|job| counter_value(&job.id).is_some()) {
+            if !self.versions.contains_key(keyspace) {
+                self.versions.insert(keyspace.clone(), Version::read(conn, keyspace).await?);
+            }
+            if self.versions[keyspace].accepts_numbers_as_ids() {
+                return Ok(true);
+            }
+        }
+        holds_key_without_ttl(conn, keyspace, jobs).await
+    }
+}
+
+/// Returns whether any job still holds its key as a deferred add does, until that add has really finished.
+async fn holds_key_without_ttl(conn: &Connection, keyspace: &Keyspace, jobs: &[&Job]) -> Result<bool, Error> {
+    let keys: Vec<(String, &str)> =
+        jobs.iter().filter_map(|job| Some((keyspace.dedup_key(job.key.as_ref()?), job.id.as_str()))).collect();
+    for batch in key_batches(conn, &keys, |(key, _)| key).await? {
+        let mut commands = Pipeline::new();
+        for (key, _) in batch {
+            commands.cmd("MGET").arg(key);
+            commands.cmd("PTTL").arg(key);
+        }
+        for ((_, id), responses) in batch.iter().zip(conn.query(&commands).await?.chunks(2)) {
+            let owner = list(&responses[0]).first().and_then(text);
+            if owner.as_deref() == Some(id) && number(&responses[1]) == Some(-1) {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
 }
 
 fn is_finished(job: &Job) -> bool {

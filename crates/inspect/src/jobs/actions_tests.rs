@@ -118,7 +118,7 @@ fn bulk_action_reports_skipped_jobs() {
     let preview = bench.call(json!({ "type": "jobsPreview", "action": "remove", "jobs": all }));
     assert_eq!(
         (&preview["total"], &preview["possible"], &preview["note"]),
-        (&json!(1_201), &json!(1_200), &json!("1 job will be skipped: The job is active and locked by a worker."))
+        (&json!(1_201), &json!(1_200), &json!("1 job will be skipped: The job is locked by a worker."))
     );
     assert_eq!((&preview["counts"]["delayed"], &preview["counts"]["active"]), (&json!(1_200), &json!(1)));
     let sampled: Vec<&Value> = preview["sample"].as_array().unwrap().iter().map(|row| &row["state"]).collect();
