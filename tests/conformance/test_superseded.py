@@ -3,12 +3,14 @@ import pytest
 
 from conformance.drivers import HOUR
 from conformance.test_deferred_ids import defer, words
-from conformance.test_saved_jobs import copies, in_queue, on, rows, run
+from conformance.test_redis_port import BullMqOnOnceover
+from conformance.test_saved_jobs import SERVERS, copies, in_queue, on, rows, run, undo
 from kit.assertions import contains, until
 from kit.prompt import Prompt
 from kit.proxy import Proxy
 
 pytestmark = pytest.mark.usefixtures("shared_files")
+on_redis = pytest.mark.parametrize("server", [SERVERS["bullmq"], SERVERS["bull"], (BullMqOnOnceover, "bullmq6")], ids=["bullmq", "bull", "broker"])
 
 
 def add_finished(t, state, job="next"):
@@ -148,3 +150,44 @@ def test_a_fast_producer_clock_hides_no_job(t):
     run(*clean(t, "completed"), "--yes")
     run(*in_queue(t, "retry", jobs["failed"], "--yes"))
     assert [t.server.state("q", job) for job in jobs.values()] == [None, "waiting"]
+
+
+def entries(t):
+    """Counts the places in which the ID `next` is queued."""
+    in_sets = sum(t.server.redis("ZSCORE", f"bull:q:{name}", "next") is not None for name in ("delayed", "prioritized"))
+    return in_sets + len(t.server.redis("LPOS", "bull:q:wait", "next", "COUNT", 0))
+
+
+def add_evicted(t, state):
+    t.server.add_in_state("q", state, jobId="next")
+    t.server.redis("DEL", "bull:q:next")
+
+
+@on_redis
+@pytest.mark.parametrize(("old", "new"), [("waiting", "waiting"), ("waiting", "delayed"), ("delayed", "waiting"), ("prioritized", "waiting")])
+def test_a_removal_clears_every_entry_of_its_id(t, old, new):
+    add_evicted(t, old)
+    other = t.server.add("q")
+    t.server.add_in_state("q", new, jobId="next", data={"n": "new"})
+    output = run(*in_queue(t, "remove", "next", "--yes")).stderr
+    assert (entries(t), t.server.redis("LRANGE", "bull:q:wait", 0, -1)) == (0, [other])
+    undo(output)
+    assert (entries(t), t.server.data("q", "next")) == (1, {"n": "new"})
+
+
+@on("bullmq", "bull")
+def test_a_removal_clears_both_ends_of_a_backlog(t):
+    add_evicted(t, "waiting")
+    add_backlog(t, "LPUSH", "LPUSH")
+    t.server.add("q", jobId="next")
+    run(*in_queue(t, "remove", "next", "--yes"))
+    assert (entries(t), t.server.redis("LLEN", "bull:q:wait")) == (0, 20_002)
+
+
+@on_redis
+@pytest.mark.parametrize("old", ["waiting", "delayed", "prioritized", "failed"])
+def test_an_add_with_the_id_of_a_gone_job_is_queued_once(t, old):
+    add_evicted(t, old)
+    run(*in_queue(t, "add", "--job-id", "next", "--data", '{"n": "new"}', "--yes"))
+    assert (entries(t), t.server.redis("ZCARD", "bull:q:failed")) == (1, 0)
+    assert t.server.data("q", t.server.take("q")) == {"n": "new"}

@@ -106,6 +106,7 @@ if not is_allowed(action) and (id == '' or redis.call('EXISTS', ARGV[18] .. id) 
 -- Every add takes a number in the same script that writes its events, so that the events are in the order of their numbers.
 local number = redis.call('INCR', KEYS[1])
 if not meta[3] then redis.call('HSET', KEYS[4], 'opts.maxLenEvents', 10000) end
+clear_free_id(ARGV[18], id)
 if id == '' then id = string.format('%d', number) end
 local hash = ARGV[18] .. id
 if redis.call('EXISTS', hash) == 1 then

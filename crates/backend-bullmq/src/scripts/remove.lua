@@ -25,8 +25,10 @@ for first = 4, #ARGV, 7 do
   table.insert(outcomes, refusal or 'applied')
   if not refusal then
     job.redis_keys = keys_of_job(base .. job.id)
+    job.strays = stray_entries(base, job.id, shared_depth(depth), job.from, job.direction)
     table.insert(removed, job)
-    if job.direction then from_list = ' LREM' else from_set = ' ZREM' end
+    if job.direction or job.strays[1] then from_list = ' LREM' end
+    if not job.direction or job.strays[1] then from_set = ' ZREM' end
   end
 end
 local cleaned = tonumber(ARGV[3]) and tonumber(ARGV[3]) + #removed
@@ -44,6 +46,7 @@ for _, job in ipairs(removed) do
   elseif job.from then
     redis.call('ZREM', base .. job.from, job.id)
   end
+  for _, command in ipairs(job.strays) do redis.call(unpack(command)) end
   if job.key then redis.call('DEL', base .. 'de:' .. job.key, base .. 'dn:' .. job.key) end
   if not is_clean and job.state ~= 'gone' then
     redis.call('XADD', base .. 'events', 'MAXLEN', '~', max_events, '*', 'event', 'removed', 'jobId', job.id, 'prev', job.from or 'unknown')

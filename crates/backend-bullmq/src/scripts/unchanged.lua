@@ -1,4 +1,4 @@
--- Shared by the scripts that change a planned job, for BullMQ and Bull.
+-- Shared by the scripts that add a job or change a planned one, for BullMQ and Bull.
 
 -- Returns the job whose five arguments start at ARGV[first], as it was read. See `planned_args` in `change.rs`.
 local function planned_job(first)
@@ -119,14 +119,45 @@ local function is_superseded(base, job, depth)
   return false
 end
 
+-- Returns the commands that clear an ID's other entries, which remain if a job's hash is evicted or deleted and the ID is added again.
+-- `from` and `direction` are the results of `locate` for an entry that the caller clears itself. Active jobs are left to their workers.
+local function stray_entries(base, id, depth, from, direction)
+  local commands = {}
+  for _, name in ipairs({'completed', 'failed', 'delayed', 'prioritized', 'waiting-children'}) do
+    if name ~= from and has_type(base .. name, 'zset') and redis.call('ZSCORE', base .. name, id) then
+      table.insert(commands, {'ZREM', base .. name, id})
+    end
+  end
+  for _, name in ipairs({'wait', 'paused'}) do
+    if has_type(base .. name, 'list') then
+      local is_short = redis.call('LLEN', base .. name) <= 2 * depth
+      for _, rank in ipairs(is_short and {-1} or {-1, 1}) do
+        local count = #redis.call('LPOS', base .. name, id, 'RANK', rank, 'COUNT', 0, 'MAXLEN', is_short and 0 or depth)
+        if name == from and (is_short or rank == direction) then count = count - 1 end
+        if count > 0 then table.insert(commands, {'LREM', base .. name, rank * count, id}) end
+      end
+    end
+  end
+  return commands
+end
+
+-- Clears the entries of a custom ID that has no job. A worker would otherwise receive the new job once for each of them.
+local function clear_free_id(base, id)
+  if id == '' or redis.call('EXISTS', base .. id) == 1 then return end
+  for _, command in ipairs(stray_entries(base, id, 10000)) do redis.call(unpack(command)) end
+end
+
+-- Returns how many list entries to search for each job of a removal that is not expected in a list. The jobs of a batch share `depth`.
+local function shared_depth(depth)
+  return math.ceil(depth / math.floor(#ARGV / 7))
+end
+
 -- Returns why a job cannot be removed, as far as both libraries agree. Otherwise returns nil and the results of `locate`.
 local function removal_refusal(base, job, depth)
   if not is_unchanged(base .. job.id, job) or not matches_copy(base, job) then return 'stale' end
   if job.state ~= 'gone' and not is_job(base .. job.id, job.state ~= 'in-no-list') then return 'not-a-job' end
   if redis.call('EXISTS', base .. job.id .. ':lock') == 1 then return 'locked' end
-  -- Unlike a waiting job, a finished one is not expected in a list. The jobs of a batch therefore share the depth.
-  local batch_size = math.floor(#ARGV / 7)
-  if is_superseded(base, job, math.ceil(depth / batch_size)) then return 'superseded' end
+  if is_superseded(base, job, shared_depth(depth)) then return 'superseded' end
   local from, direction = locate(base, job, depth)
   -- The caller has searched the whole list for a job that is in no list, and nothing can return such a job to one.
   if job.state == 'in-no-list' then return from and from ~= 'too-deep' and 'stale' or nil end

@@ -4,6 +4,7 @@
 local number = tonumber(redis.call('GET', base .. 'id') or 0) + 1
 local id = ARGV[1] ~= '' and ARGV[1] or string.format('%d', number)
 local delay, key = tonumber(ARGV[6]), ARGV[9] ~= '' and base .. 'de:' .. ARGV[9]
+clear_free_id(base, ARGV[1])
 write('INCR', base .. 'id')
 if ARGV[1] ~= '' and exists(id) then
   publish('duplicated@onceover', id)

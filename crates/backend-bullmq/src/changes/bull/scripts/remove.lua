@@ -7,7 +7,10 @@ for first = 4, #ARGV, 7 do
   local refusal, from, direction = removal_refusal(base, job, tonumber(ARGV[2]))
   table.insert(outcomes, refusal or 'applied')
   if direction then write('LREM', base .. from, direction, job.id) elseif from then write('ZREM', base .. from, job.id) end
-  -- Bull's `clean` leaves the key of a finished job until it expires.
-  if not refusal then delete_job(job.id, ARGV[1] == 'remove' or (from ~= 'completed' and from ~= 'failed')) end
+  if not refusal then
+    for _, command in ipairs(stray_entries(base, job.id, shared_depth(tonumber(ARGV[2])), from, direction)) do write(unpack(command)) end
+    -- Bull's `clean` leaves the key of a finished job until it expires.
+    delete_job(job.id, ARGV[1] == 'remove' or (from ~= 'completed' and from ~= 'failed'))
+  end
 end
 return commit(outcomes)
