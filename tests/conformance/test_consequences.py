@@ -314,6 +314,36 @@ def test_retry_flow(t, front_end):
     t.server.complete("q", parent)
 
 
+@pytest.mark.parametrize("server", [BUNQUEUE])
+def test_a_bunqueue_parent_is_retried_after_its_child_has_completed(t):
+    parent, child = fail_flow(t)
+    until("the parent has failed", lambda: t.server.state("q", parent) == "failed")
+    t.cli("retry", "--all", "--yes", code=3)
+    same([t.server.state("q", job) for job in (parent, child)], ["failed", "waiting"])
+    contains(ask(t, "retry", "--all").preview, "Skipped", "without waiting for it")
+    t.server.complete("q", t.server.take("q"))
+    t.cli("retry", "--all", "--yes")
+    same((t.server.take("q"), t.server.wire.call("GetChildrenValues", id=parent)["data"]["values"]), (parent, {"q:child": "done"}))
+
+
+@pytest.mark.parametrize("server", [BUNQUEUE, ONCEOVER])
+@pytest.mark.parametrize("is_flow", [True, False])
+def test_retry_after_the_completed_child_was_cleaned(t, is_flow):
+    if is_flow:
+        parent, child = t.server.add_flow("q")
+    else:
+        child = t.server.add("q")
+        parent = t.server.add("q", dependsOn=[child])
+    t.server.complete("q", t.server.take("q"))
+    until("the parent is ready", lambda: t.server.state("q", parent) == "waiting")
+    t.server.wire.call("FAIL", id=t.server.take("q"), token=t.server.locks.pop(parent), unrecoverable=True)
+    t.server.wire.call("Clean", queue="q", grace=0, state="completed")
+    prompt = ask(t, "retry", "--all")
+    same((t.server.state("q", child), prompt.confirm()[0], t.server.take("q")), (None, 0, parent))
+    lacks_result = is_flow and not t.server.wire.call("GetChildrenValues", id=parent)["data"]["values"]
+    same("without that child's result" in prompt.preview, lacks_result)
+
+
 @pytest.mark.parametrize("server", [*BULLMQ, ONCEOVER, BUNQUEUE])
 def test_retry_after_the_failed_child_was_removed(t):
     parent, child = fail_flow(t)

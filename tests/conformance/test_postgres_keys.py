@@ -9,7 +9,7 @@ from conformance.drivers import HOUR, TOKEN, Bunqueue
 from conformance.session import Session
 from conformance.test_replace_races import confirm_with_race, edit, replace
 from conformance.test_saved_jobs import copies, in_queue, rows, run, undo
-from kit.assertions import contains
+from kit.assertions import contains, until
 from kit.proxy import Disconnect, Proxy, Relay
 
 ADD = ["add", "--key", "k", "--replace", "--delay", "1h", "--data", '{"v":"ours"}']
@@ -262,3 +262,17 @@ def test_the_preview_refuses_an_id_that_the_server_would_reject(t):
     assert (f"Job `{parent}` depends on" in output, "unblock" in output) == (True, False)
     run(*in_queue(t, "remove", parent, "--yes"))
     assert rows(*command)[0]["decision"] == "created"
+
+
+@pytest.mark.parametrize("is_cleaned", [True, False], ids=["clean", "removeOnComplete"])
+def test_a_retry_warns_only_if_the_server_has_forgotten_a_dependency(t, is_cleaned):
+    dependency = t.server.add("steps", removeOnComplete=not is_cleaned)
+    job = t.server.add("q", dependsOn=[dependency])
+    t.server.wire.call("ACK", id=t.server.take("steps"), token=t.server.locks.pop(dependency))
+    t.server.fail("q", t.server.take("q"))
+    if is_cleaned:
+        until("the dependency is cleaned", lambda: rows("clean", t.address, "--queue", "steps", "--yes")[0]["removed"])
+    until("the job has failed", lambda: t.server.state("q", job) == "failed")
+    output = " ".join(run(*in_queue(t, "retry", job, "--yes")).stderr.split())
+    has_run = bool(t.server.wire.call("PULL", queue="q", owner="worker").get("job"))
+    assert ("may wait for it forever" in output, has_run) == (is_cleaned, not is_cleaned)

@@ -124,7 +124,7 @@ impl Connection {
         self.query_with_body(request, ANY_SIZE).await
     }
 
-    fn query_with_body<'a>(
+    pub(crate) fn query_with_body<'a>(
         &'a self,
         request: Command<'a>,
         max_bytes: usize,

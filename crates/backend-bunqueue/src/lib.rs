@@ -40,6 +40,7 @@ mod queue;
 mod rate_limit;
 mod replay;
 mod response;
+mod retry_dependencies;
 mod runs;
 mod subscription;
 mod timing;

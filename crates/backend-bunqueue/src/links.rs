@@ -2,7 +2,7 @@
 
 use crate::bunqueue::features::{Feature, UPGRADE};
 use crate::bunqueue::numbers;
-use crate::{Client, JobList, Row, ServerKind, replay};
+use crate::{Client, JobList, Row, ServerKind, replay, retry_dependencies};
 use onceover_backend::{
     Consequence, Error, ErrorKind, FAILED_NOT_EDITABLE, Job, JobAction, JobChange, JobLinks, JobState, Refusal,
     WaitingParent,
@@ -88,7 +88,7 @@ impl Client {
                 found.consequences.push(Consequence::WithdrawsResult);
             }
             if is_retry && !job.state.is_unfinished() {
-                self.check_dependencies(job, &mut found).await?;
+                retry_dependencies::check(self, job, &mut found).await?;
             }
             found.consequences.extend(job.links.has_deferred_add.then_some(Consequence::DeletesDeferredAdd));
             found
@@ -147,29 +147,6 @@ impl Client {
     pub(crate) async fn awaited_ids(&self) -> Result<Option<HashSet<String>>, Error> {
         let search = self.awaited_jobs().await?;
         Ok((!search.is_incomplete).then(|| search.awaited.keys().cloned().collect()))
-    }
-
-    /// Records each failed dependency whose failure the job does not ignore.
-    async fn check_dependencies(&self, job: &Job, links: &mut JobLinks) -> Result<(), Error> {
-        let (failed, mut has_removed, mut has_other_cause) = (&mut links.failed_children, false, false);
-        for id in &job.links.depends_on {
-            let state = self.state(id).await?;
-            let is_removed = state.is_none();
-            has_removed |= is_removed;
-            has_other_cause |= !is_removed && state != Some(JobState::Completed);
-            if state == Some(JobState::Failed) {
-                let child = self.detail(id).await?.filter(|child| !child.may_fail);
-                failed.extend(child.map(|child| (child.job.queue.name, child.job.id)));
-            } else if is_removed && was_failed_by(job, id) {
-                failed.push((job.queue.name.clone(), id.clone()));
-            }
-        }
-        // A bunqueue server leaves a child's error out of the parent's record.
-        let is_unexplained = job.state == JobState::Failed && job.error.is_none() && job.started_at.is_none();
-        links
-            .consequences
-            .extend((is_unexplained && has_removed && !has_other_cause).then_some(Consequence::MayRunWithoutChild));
-        Ok(())
     }
 
     /// Returns whether a completed job is the child of one of these parents, and has a result. `Clean` cannot be told to skip a job, so
@@ -294,9 +271,4 @@ impl Client {
         *slot() = (requests > CHEAP_REQUESTS).then(|| (Arc::clone(&search), Instant::now()));
         Ok(search)
     }
-}
-
-/// A removed child may have completed or failed. Only the error that bunqueue's protocol gives the parent tells which.
-fn was_failed_by(parent: &Job, child: &str) -> bool {
-    parent.error.as_ref().is_some_and(|error| error.known_text().starts_with(&format!("Child job {child} failed")))
 }

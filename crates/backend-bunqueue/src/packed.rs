@@ -133,7 +133,7 @@ pub(crate) fn pack(value: &Value) -> BytesMut {
     bytes
 }
 
-fn field<'a>(map: Raw<'a>, name: &str) -> Option<Raw<'a>> {
+pub(crate) fn field<'a>(map: Raw<'a>, name: &str) -> Option<Raw<'a>> {
     match map.value() {
         Packed::Map(fields) => fields.get(name).filter(|value| !value.is_undefined()),
         _ => None,

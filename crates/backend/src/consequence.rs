@@ -59,6 +59,19 @@ pub enum Consequence {
         to_string = "The job failed before it started, and a child no longer exists, so the job may run without that child's result."
     )]
     MayRunWithoutChild,
+    /// A bunqueue server queues a retried job at once.
+    #[strum(
+        to_string = "A child or dependency of the job has not completed, and a bunqueue server can run a retried job without waiting for it. Retry this job after that one has completed."
+    )]
+    DoesNotWait,
+    /// A bunqueue server deletes a child's result with the child.
+    #[strum(to_string = "A child of the job no longer exists, so the job would run without that child's result.")]
+    LacksResult,
+    /// bunqueue on PostgreSQL checks a retried job's dependencies again.
+    #[strum(
+        to_string = "A child or dependency of the job no longer exists, so the job may wait for it forever. To run the job, add a new one with its payload."
+    )]
+    MayWaitForever,
     /// A retry of a completed child takes its result away from an unfinished parent.
     #[strum(to_string = "The job's parent has not finished, and loses this job's result until it completes again.")]
     WithdrawsResult,
@@ -118,6 +131,7 @@ impl Consequence {
         !matches!(
             self,
             Consequence::EndsReplacing
+                | Consequence::LacksResult
                 | Consequence::LeavesDependencies
                 | Consequence::MayHaveSucceeded
                 | Consequence::MayExpire
@@ -149,6 +163,9 @@ impl JobAction {
             | Consequence::EndsTtl { .. }
             | Consequence::RunsWithoutChild
             | Consequence::MayRunWithoutChild
+            | Consequence::DoesNotWait
+            | Consequence::LacksResult
+            | Consequence::MayWaitForever
             | Consequence::ParentRunsTwice { .. }
             | Consequence::MayFailParent
             | Consequence::ParentStillFails
