@@ -2,7 +2,7 @@
 
 use crate::bunqueue::postgres;
 use crate::connection::Command;
-use crate::packed::field;
+use crate::packed::{field, pack};
 use crate::{Client, ServerKind};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
 use onceover_backend::{Consequence, Error, ErrorKind, Job, JobLinks, JobState};
@@ -70,8 +70,10 @@ async fn check_removed(client: &Client, job: &Job, removed: &[&String]) -> Resul
 /// Returns the dependencies whose completion PostgreSQL remembers, as `QUEUE:ID`. It remembers a job that `removeOnComplete` has deleted,
 /// but not one that was cleaned. Returns none if their results are too large to read.
 async fn remembered_dependencies(client: &Client, job: &Job) -> Result<Vec<String>, Error> {
-    let request = json!({ "cmd": "GetChildrenValues", "id": job.id });
-    let (response, body) = match client.connection().query_with_body(Command::Tree(&request), RESULTS_BYTES_MAX).await {
+    let name = "GetChildrenValues";
+    let bytes = pack(&json!({ "cmd": name, "id": job.id }));
+    let request = Command::Packed { name, bytes: &bytes, as_json: false };
+    let (response, body) = match client.connection().query_with_body(request, RESULTS_BYTES_MAX).await {
         Err(error) if error.kind == ErrorKind::TooLarge => return Ok(Vec::new()),
         result => result?,
     };
