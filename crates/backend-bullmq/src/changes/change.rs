@@ -12,6 +12,9 @@ use crate::transport::value::{list, text};
 use onceover_backend::{CleanBatch, Cleaned, Error, Job, JobChange, Outcome, Refusal, interrupt};
 use redis::Value;
 
+/// List entries to search from each end for the stray entries of one batch. Most jobs have none, so each search goes to its limit.
+const STRAY_DEPTH: usize = 10_000;
+
 /// Applies the change to each job, and returns one outcome per job.
 pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Result<Vec<Outcome>, Error> {
     let mut outcomes = Vec::with_capacity(jobs.len());
@@ -25,7 +28,7 @@ pub async fn change(servers: &Servers, jobs: &[Job], change: JobChange) -> Resul
             }
             for job in same_queue {
                 interrupt::check()?;
-                outcomes.push(change_job(&conn, &keyspace, flavor, job, change).await?);
+                outcomes.push(change_job(&conn, &keyspace, flavor, job, change, jobs.len()).await?);
             }
         }
         Ok(())
@@ -40,12 +43,15 @@ async fn change_job(
     flavor: Flavor,
     job: &Job,
     change: JobChange,
+    batch_size: usize,
 ) -> Result<Outcome, Error> {
     match (change, flavor) {
-        (JobChange::Remove, _) => Ok(remove(conn, keyspace, flavor, ["remove", ""], std::slice::from_ref(job))
-            .await?
-            .pop()
-            .unwrap_or(Outcome::Stale)),
+        (JobChange::Remove, _) => {
+            Ok(remove(conn, keyspace, flavor, ["remove", ""], std::slice::from_ref(job), batch_size)
+                .await?
+                .pop()
+                .unwrap_or(Outcome::Stale))
+        }
         (JobChange::Requeue, _) => requeue(conn, keyspace, flavor, job).await,
         (JobChange::Retry | JobChange::Promote, Flavor::BullMq) => Ok(outcome(&run(conn, keyspace, job).await?)),
         (JobChange::Retry | JobChange::Promote, Flavor::Bull) => bull::run_job(conn, keyspace, job).await,
@@ -56,7 +62,7 @@ async fn change_job(
 pub async fn clean(servers: &Servers, batch: CleanBatch<'_>) -> Result<Cleaned, Error> {
     let (conn, keyspace, flavor) = control::connect(servers, batch.queue).await?;
     let count = if batch.is_last { batch.removed_before.to_string() } else { String::new() };
-    Ok(Cleaned::of_outcomes(&remove(&conn, &keyspace, flavor, ["clean", &count], batch.jobs).await?))
+    Ok(Cleaned::of_outcomes(&remove(&conn, &keyspace, flavor, ["clean", &count], batch.jobs, batch.jobs.len()).await?))
 }
 
 /// Returns the script arguments that describe a job as it was read. See `scripts/unchanged.lua`.
@@ -129,10 +135,14 @@ async fn remove(
     flavor: Flavor,
     [mode, cleaned_before]: [&str; 2],
     jobs: &[Job],
+    batch_size: usize,
 ) -> Result<Vec<Outcome>, Error> {
+    let stray_depth = STRAY_DEPTH.div_ceil(batch_size.max(1)).to_string();
     let planned: Vec<String> = jobs.iter().flat_map(removal_args).collect();
-    let args: Vec<&str> =
-        [mode, SEARCH_DEPTH, cleaned_before].into_iter().chain(planned.iter().map(String::as_str)).collect();
+    let args: Vec<&str> = [mode, SEARCH_DEPTH, cleaned_before, &stray_depth]
+        .into_iter()
+        .chain(planned.iter().map(String::as_str))
+        .collect();
     let response = match flavor {
         Flavor::BullMq => script::run(conn, source!("remove.lua"), &[keyspace.key("")], &args).await?,
         Flavor::Bull => bull::remove_jobs(conn, keyspace, &args).await?,

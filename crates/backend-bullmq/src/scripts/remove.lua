@@ -1,8 +1,10 @@
 -- Removes jobs, and the deduplication keys that they own. If a job's hash is gone, removes its ID from the queue.
 -- KEYS: the prefix of the queue's keys, which routes the script to the queue's cluster slot
--- ARGV: 'remove' or 'clean', list entries to search from each end, the count so far if the `cleaned` event is due, then the jobs
+-- ARGV: 'remove' or 'clean', list entries to search from each end, the count so far if the `cleaned` event is due, list entries to
+--   search for stray entries, then the jobs
 -- Returns 'applied', 'stale' or the name of a refusal for each job.
 local base, is_clean, depth = KEYS[1], ARGV[1] == 'clean', tonumber(ARGV[2])
+local stray_depth = tonumber(ARGV[4])
 
 local function link_refusal(job)
   local hash = base .. job.id
@@ -18,14 +20,14 @@ local function link_refusal(job)
 end
 
 local outcomes, removed, from_list, from_set = {}, {}, '', ''
-for first = 4, #ARGV, 7 do
+for first = 5, #ARGV, 7 do
   local job, refusal = planned_removal(first), nil
-  refusal, job.from, job.direction = removal_refusal(base, job, depth)
+  refusal, job.from, job.direction = removal_refusal(base, job, depth, stray_depth)
   refusal = refusal or link_refusal(job)
   table.insert(outcomes, refusal or 'applied')
   if not refusal then
     job.redis_keys = keys_of_job(base .. job.id)
-    job.strays = stray_entries(base, job.id, shared_depth(depth), job.from, job.direction)
+    job.strays = stray_entries(base, job.id, stray_depth, job.from, job.direction)
     table.insert(removed, job)
     if job.direction or job.strays[1] then from_list = ' LREM' end
     if not job.direction or job.strays[1] then from_set = ' ZREM' end

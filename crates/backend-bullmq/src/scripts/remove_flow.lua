@@ -12,7 +12,7 @@ end
 
 for _, job in ipairs(jobs) do
   local refusal
-  refusal, job.from, job.direction = removal_refusal(job.base, job, depth)
+  refusal, job.from, job.direction = removal_refusal(job.base, job, depth, math.ceil(depth / #jobs))
   if refusal then return refusal end
   local fields = redis.call('HMGET', job.hash, 'parentKey', 'deid')
   if fields[1] and not planned[fields[1]] and redis.call('EXISTS', fields[1]) == 1 and is_awaited(job.hash, fields[1]) then return 'stale' end

@@ -147,17 +147,13 @@ local function clear_free_id(base, id)
   for _, command in ipairs(stray_entries(base, id, 10000)) do redis.call(unpack(command)) end
 end
 
--- Returns how many list entries to search for each job of a removal that is not expected in a list. The jobs of a batch share `depth`.
-local function shared_depth(depth)
-  return math.ceil(depth / math.floor(#ARGV / 7))
-end
-
 -- Returns why a job cannot be removed, as far as both libraries agree. Otherwise returns nil and the results of `locate`.
-local function removal_refusal(base, job, depth)
+-- `stray_depth` limits the search for an entry that the job is not expected to have.
+local function removal_refusal(base, job, depth, stray_depth)
   if not is_unchanged(base .. job.id, job) or not matches_copy(base, job) then return 'stale' end
   if job.state ~= 'gone' and not is_job(base .. job.id, job.state ~= 'in-no-list') then return 'not-a-job' end
   if redis.call('EXISTS', base .. job.id .. ':lock') == 1 then return 'locked' end
-  if is_superseded(base, job, shared_depth(depth)) then return 'superseded' end
+  if is_superseded(base, job, stray_depth) then return 'superseded' end
   local from, direction = locate(base, job, depth)
   -- The caller has searched the whole list for a job that is in no list, and nothing can return such a job to one.
   if job.state == 'in-no-list' then return from and from ~= 'too-deep' and 'stale' or nil end
