@@ -121,7 +121,7 @@ end
 
 -- Returns the commands that clear an ID's other entries, which remain if a job's hash is evicted or deleted and the ID is added again.
 -- `from` and `direction` are the results of `locate` for an entry that the caller clears itself. Active jobs are left to their workers.
-local function stray_entries(base, id, depth, from, direction)
+local function find_stray_entries(base, id, depth, from, direction)
   local commands = {}
   for _, name in ipairs({'completed', 'failed', 'delayed', 'prioritized', 'waiting-children'}) do
     if name ~= from and has_type(base .. name, 'zset') and redis.call('ZSCORE', base .. name, id) then
@@ -139,6 +139,12 @@ local function stray_entries(base, id, depth, from, direction)
     end
   end
   return commands
+end
+
+-- Works like `find_stray_entries`, but finds none if one of its reads is denied, which must not block the change.
+local function stray_entries(...)
+  local is_allowed, commands = pcall(find_stray_entries, ...)
+  return is_allowed and commands or {}
 end
 
 -- Clears the entries of a custom ID that has no job. A worker would otherwise receive the new job once for each of them.
