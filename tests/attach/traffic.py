@@ -49,6 +49,7 @@ def nearly_full(redis: Redis, policy: str, free: int | None = None, password: st
         stop.set()
         writer.join()
         redis("CONFIG", "SET", "maxmemory", 0)
+        redis("CONFIG", "SET", "maxmemory-policy", "noeviction")
     failed = [response for response in responses if response != b"+OK\r\n"]
     assert not failed, f"{len(failed)} writes of another client failed: {failed[0]}"
     assert info(redis, "evicted_keys") == evicted, f"{info(redis, 'evicted_keys') - evicted} keys were evicted"
