@@ -150,7 +150,8 @@ def test_full_file(display, data, name):
         error = until("an add is refused", lambda: terminal.wire.call("PUSH", queue="q", data={"pad": "x" * 50_000}).get("error"), HANGS_AFTER_S)
         contains(error, "storage error")
         with Wire(terminal.port) as wire:
-            assert wire.call("Ping")["ok"]
+            response = wire.call("Ping")
+        assert response["ok"], response
 
 
 def small_files():
