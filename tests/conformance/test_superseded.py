@@ -4,7 +4,7 @@ import pytest
 from conformance.drivers import HOUR
 from conformance.test_deferred_ids import defer, words
 from conformance.test_redis_port import BullMqOnOnceover
-from conformance.test_saved_jobs import SERVERS, copies, in_queue, on, rows, run, undo
+from conformance.test_saved_jobs import SERVERS, confirm, copies, in_queue, on, rows, run, undo
 from kit.assertions import contains, until
 from kit.prompt import Prompt
 from kit.proxy import Proxy
@@ -117,6 +117,22 @@ def test_a_deferred_add_from_a_slow_clock_is_found_in_a_backlog(t, old):
 
 
 @on("bullmq")
+@pytest.mark.parametrize("when", ["before the preview", "after the preview"])
+def test_a_flow_is_not_removed_with_a_deferred_add_that_has_overwritten_a_child(t, when):
+    owner = defer(t)
+    tree = {"name": "parent", "queueName": "parents", "children": [{"name": "child", "queueName": "q", "opts": {"jobId": "next"}}]}
+    parent = "parents/" + t.server._call("flow", "parents", tree=tree)
+    t.server.complete("q", t.server.take("q"))
+    t.connect(allow_changes=True)
+    plan = t.rpc("removeFlowPreview", id=parent)["plan"] if when == "after the preview" else None
+    t.server.complete("q", owner)
+    t.server.redis("HSET", "bull:q:next", "timestamp", 1)
+    add_backlog(t, "LPUSH", "RPUSH")
+    t.refusal("removeFlow", id=parent, **({"plan": plan} if plan else {}))
+    assert t.server.data("q", "next") == {"n": "deferred"}
+
+
+@on("bullmq")
 def test_an_ordinary_change_does_not_read_the_backlog(t):
     jobs = {state: t.server.add_in_state("q", state, key=state, ttl=HOUR) for state in ("completed", "failed")}
     add_backlog(t, "LPUSH", "RPUSH")
@@ -173,6 +189,16 @@ def test_a_removal_clears_every_entry_of_its_id(t, old, new):
     assert (entries(t), t.server.redis("LRANGE", "bull:q:wait", 0, -1)) == (0, [other])
     undo(output)
     assert (entries(t), t.server.data("q", "next")) == (1, {"n": "new"})
+
+
+@on("bullmq")
+def test_the_removal_of_a_flow_clears_every_entry_of_its_ids(t):
+    add_evicted(t, "delayed")
+    tree = {"name": "parent", "queueName": "q", "children": [{"name": "child", "queueName": "q", "opts": {"jobId": "next"}}]}
+    parent = t.server._call("flow", "q", tree=tree)
+    t.connect(allow_changes=True)
+    confirm(t, "removeFlow", id=f"q/{parent}")
+    assert entries(t) == 0
 
 
 @on("bullmq", "bull")

@@ -103,6 +103,13 @@ impl Guarded {
     /// Returns the IDs of the jobs that have a deferred add.
     async fn check_flow_removal(&self, jobs: &[Job]) -> Result<Vec<String>> {
         let all_links = self.job_links(jobs, &[JobAction::Change(JobChange::Remove)]).await?;
+        let superseded = self.read(self.backend.find_superseded(jobs)).await?;
+        if let Some((job, _)) = jobs.iter().zip(superseded).find(|(_, is_superseded)| *is_superseded) {
+            return Err(refusal(format!(
+                "Job `{}` of the flow has finished, but a newer job with its ID is waiting. Wait for that job to finish.",
+                job.id
+            )));
+        }
         let mut with_deferred_add = Vec::new();
         for (job, links) in jobs.iter().zip(all_links) {
             if job.state == JobState::Active {

@@ -10,13 +10,15 @@ for first = 2, #ARGV, 8 do
   planned[job.hash] = true
 end
 
+local stray_depth = math.ceil(depth / #jobs)
 for _, job in ipairs(jobs) do
   local refusal
-  refusal, job.from, job.direction = removal_refusal(job.base, job, depth, math.ceil(depth / #jobs))
+  refusal, job.from, job.direction = removal_refusal(job.base, job, depth, stray_depth)
   if refusal then return refusal end
   local fields = redis.call('HMGET', job.hash, 'parentKey', 'deid')
   if fields[1] and not planned[fields[1]] and redis.call('EXISTS', fields[1]) == 1 and is_awaited(job.hash, fields[1]) then return 'stale' end
   job.redis_keys = keys_of_job(job.hash)
+  job.strays = stray_entries(job.base, job.id, stray_depth, job.from, job.direction)
   job.key = fields[2] and redis.call('GET', job.base .. 'de:' .. fields[2]) == job.id and fields[2]
   -- A child that was added after the preview is among these, unless it has already finished.
   if redis.call('SCARD', job.hash .. ':dependencies') > 2 * #jobs + 1000 then return 'stale' end
@@ -40,6 +42,7 @@ for index = #jobs, 1, -1 do
   elseif job.from then
     redis.call('ZREM', base .. job.from, job.id)
   end
+  for _, command in ipairs(job.strays) do redis.call(unpack(command)) end
   if job.key then redis.call('DEL', base .. 'de:' .. job.key, base .. 'dn:' .. job.key) end
   local max_events = redis.call('HMGET', base .. 'meta', 'opts.maxLenEvents')[1] or 10000
   redis.call('XADD', base .. 'events', 'MAXLEN', '~', max_events, '*', 'event', 'removed', 'jobId', job.id, 'prev', job.from or 'unknown')
