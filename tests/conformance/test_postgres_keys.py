@@ -1,5 +1,6 @@
 """On PostgreSQL, bunqueue can report the wrong owner of a key. Onceover finds the real one, and replaces only a job that it has saved."""
 import contextlib
+import time
 
 import pytest
 
@@ -264,15 +265,56 @@ def test_the_preview_refuses_an_id_that_the_server_would_reject(t):
     assert rows(*command)[0]["decision"] == "created"
 
 
+def clean_steps(t):
+    """Returns the output of a cleanup, unless it found no job."""
+    output = " ".join(run("clean", t.address, "--queue", "steps", "--yes").stderr.split())
+    return "will be removed" in output and output
+
+
 @pytest.mark.parametrize("is_cleaned", [True, False], ids=["clean", "removeOnComplete"])
 def test_a_retry_warns_only_if_the_server_has_forgotten_a_dependency(t, is_cleaned):
     dependency = t.server.add("steps", removeOnComplete=not is_cleaned)
     job = t.server.add("q", dependsOn=[dependency])
     t.server.wire.call("ACK", id=t.server.take("steps"), token=t.server.locks.pop(dependency))
     t.server.fail("q", t.server.take("q"))
-    if is_cleaned:
-        until("the dependency is cleaned", lambda: rows("clean", t.address, "--queue", "steps", "--yes")[0]["removed"])
     until("the job has failed", lambda: t.server.state("q", job) == "failed")
+    if is_cleaned:
+        contains(until("the dependency is cleaned", lambda: clean_steps(t)), f"Failed job `{job}` depends on")
     output = " ".join(run(*in_queue(t, "retry", job, "--yes")).stderr.split())
     has_run = bool(t.server.wire.call("PULL", queue="q", owner="worker").get("job"))
     assert ("may wait for it forever" in output, has_run) == (is_cleaned, not is_cleaned)
+
+
+def test_a_job_that_is_retried_before_a_cleanup_still_runs(t):
+    dependency = t.server.add("steps")
+    job = t.server.add("q", dependsOn=[dependency])
+    t.server.complete("steps", t.server.take("steps"))
+    t.server.fail("q", t.server.take("q"))
+    until("the job has failed", lambda: t.server.state("q", job) == "failed")
+    run(*in_queue(t, "retry", job, "--yes"))
+    t.server.add_in_state("steps", "completed")
+    assert "depends on" not in until("a job is cleaned", lambda: clean_steps(t))
+    assert t.server.take("q") == job
+
+
+@pytest.mark.parametrize("is_recent", [True, False], ids=["just completed", "older"])
+@pytest.mark.parametrize("needed_by", ["waiting-children", "waiting"])
+def test_needed_jobs_do_not_keep_newer_ones_from_being_cleaned(t, needed_by, is_recent):
+    def complete(count):
+        jobs = [t.server.add("q") for _ in range(count)]
+        for _ in jobs:
+            t.server.complete("q", t.server.take("q"))
+        return jobs
+
+    unfinished = [t.server.add("other")] if needed_by == "waiting-children" else []
+    needed = complete(3)
+    t.server.add("parents", dependsOn=needed + unfinished)
+    others = complete(102)
+    until("all jobs are listed", lambda: len(rows(*in_queue(t, "jobs", "--state", "completed", "--limit", "200"))) == 105)
+    if not is_recent:
+        # The server's clock cannot be set, and jobs within 5s of the cutoff are checked one by one.
+        aged_at = time.monotonic() + 5.1
+        until("the jobs have aged", lambda: time.monotonic() > aged_at)
+    [result] = rows(*in_queue(t, "clean", "--yes"))
+    assert (result["removed"], result["kept"], result["skipped"]) == (102, 3, 0)
+    assert [job for job in needed + others if t.server.state("q", job)] == needed

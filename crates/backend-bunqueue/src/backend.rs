@@ -15,7 +15,8 @@ use onceover_backend::{
     Add, AddEdits, AddRequest, AddResult, AddsMode, Backend, Blocker, Capabilities, Capability, CleanBatch, Cleaned,
     Cleanup, DeferredSearch, Error, ErrorKind, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail, JobField,
     JobIdScope, JobLinks, JobsQuery, Key, LOCAL_ONLY, LogSelection, OriginalAdd, Outcome, Pages, PreparedAdd, Queue,
-    QueueName, QueuePolicy, QueueUpdate, Schedule, System, TwinSearch, WaitingParent, Writer, async_trait,
+    QueueName, QueuePolicy, QueueUpdate, Schedule, SearchBudget, System, Target, TwinSearch, WaitingParent, Writer,
+    async_trait,
 };
 use std::sync::Arc;
 
@@ -292,6 +293,10 @@ impl Writer for BrokerBackend {
 
     async fn find_deferred_ids(&self, queue: &QueueName, search: &mut DeferredSearch) -> Result<(), Error> {
         bunqueue::deferred_ids::find(&self.client, &queue.name, search).await
+    }
+
+    async fn note_failed_dependents(&self, targets: &mut [Target<Job>], budget: SearchBudget) -> Result<(), Error> {
+        bunqueue::failed_dependents::note(&self.client, targets, budget).await
     }
 
     fn request_of_copy(&self, copy: &JobCopy, now: i64) -> Result<AddRequest, Error> {

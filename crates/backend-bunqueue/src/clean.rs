@@ -4,10 +4,13 @@
 //! that others need. The age is measured when the command runs, so it also admits slightly newer jobs. If one of those may be outside
 //! the plan, the count must be exact, and each job is checked first.
 //!
+//! On PostgreSQL, the count includes the jobs that the command passes over.
+//!
 //! Without [`Feature::OrderedClean`], the command passes over no job, and starts with the one that was added first. Only the age can then
 //! protect a job that others need.
 
 use crate::bunqueue::features::{Feature, UPGRADE};
+use crate::bunqueue::postgres;
 use crate::change::wins_tie;
 use crate::connection::Command;
 use crate::old_jobs::aged_from;
@@ -25,8 +28,10 @@ const LATENCY_MAX_MS: i64 = 5_000;
 #[derive(Default)]
 struct Removable<'a> {
     jobs: Vec<&'a Job>,
-    /// The number of jobs that other work needs, or may need.
-    kept: u64,
+    /// The jobs that other work needs, or may need.
+    kept: Vec<&'a Job>,
+    /// Whether `Clean` can reach only the plan's jobs, whatever its count.
+    is_age_enough: bool,
     /// A job outside the plan that the server would remove before the rest of the batch.
     obstacle: Option<&'a Job>,
     /// The number of jobs that come after the obstacle.
@@ -66,12 +71,29 @@ impl Client {
     }
 
     async fn clean_completed(&self, batch: CleanBatch<'_>) -> Result<Cleaned, Error> {
-        checked::retry(|| async {
+        let (mut removable, removed) = checked::retry(|| async {
             let removable = self.find_removable(batch).await?;
-            let removed = self.remove_oldest(&batch.queue.name, &removable.jobs).await?;
-            Ok(summarize(batch, &removable, &removed))
+            let removed = self.remove_oldest(batch, &removable).await?;
+            Ok((removable, removed))
         })
-        .await
+        .await?;
+        if removable.is_age_enough && removed.len() < batch.jobs.len() {
+            removable.kept = self.passed_over(batch.jobs, &removed).await;
+        }
+        Ok(summarize(batch, &removable, &removed))
+    }
+
+    /// Returns the unchanged jobs that `Clean` has left although its count allowed more. An error must not hide what it has removed.
+    async fn passed_over<'a>(&self, jobs: &'a [Job], removed: &[String]) -> Vec<&'a Job> {
+        let mut kept = Vec::new();
+        for job in jobs.iter().filter(|job| !removed.contains(&job.id)) {
+            match self.is_still_completed(job).await {
+                Ok(true) => kept.push(job),
+                Ok(false) => {}
+                Err(_) => break,
+            }
+        }
+        kept
     }
 
     async fn find_removable<'a>(&self, batch: CleanBatch<'a>) -> Result<Removable<'a>, Error> {
@@ -81,7 +103,7 @@ impl Client {
         let obstacles = self.find_obstacles(batch.plan, reach).await?;
         let is_age_enough = obstacles.is_empty() && reach <= listed_until(batch.plan);
         if is_age_enough {
-            return Ok(Removable { jobs: batch.jobs.iter().collect(), ..removable });
+            return Ok(Removable { jobs: batch.jobs.iter().collect(), is_age_enough, ..removable });
         }
         let needed = self.may_be_needed(batch.jobs).await?;
         for (index, job) in batch.jobs.iter().enumerate() {
@@ -91,7 +113,7 @@ impl Client {
                 break;
             }
             if needed[index] {
-                removable.kept += 1;
+                removable.kept.push(job);
             } else if self.is_still_completed(job).await? {
                 removable.jobs.push(job);
             }
@@ -132,13 +154,29 @@ impl Client {
         Ok(current.is_some_and(|now| now.version == job.version && now.finished_at == job.finished_at))
     }
 
+    /// Returns the count with which `Clean` reaches the `newest` removable job.
+    async fn limit(&self, batch: CleanBatch<'_>, removable: &Removable<'_>, newest: &Job) -> Result<usize, Error> {
+        let count = removable.jobs.len();
+        if !postgres::is_in_use(self).await? {
+            return Ok(count);
+        }
+        let listed = batch.plan.targets.iter().map(|target| &target.job).chain(&batch.plan.spared);
+        if removable.is_age_enough {
+            let reached = listed.filter(|job| (aged_from(job), &job.id) <= (aged_from(newest), &newest.id)).count();
+            return Ok(reached.saturating_sub(batch.removed_before as usize).max(count));
+        }
+        let Some(dependents) = self.result_readers().await? else { return Ok(count) };
+        Ok(count + listed.filter(|job| dependents.contains_key(&job.id) && is_cleaned_before(job, newest)).count())
+    }
+
     /// Returns the IDs that the server reports as removed.
-    async fn remove_oldest(&self, queue: &str, jobs: &[&Job]) -> Result<Vec<String>, Error> {
-        let Some(newest) = jobs.last() else { return Ok(Vec::new()) };
+    async fn remove_oldest(&self, batch: CleanBatch<'_>, removable: &Removable<'_>) -> Result<Vec<String>, Error> {
+        let Some(newest) = removable.jobs.last() else { return Ok(Vec::new()) };
+        let queue = &batch.queue.name;
+        let limit = self.limit(batch, removable, newest).await?;
         let checkpoint = self.connection.checkpoint();
         let grace = self.now().await?.saturating_sub(aged_from(newest)).max(0);
-        let command =
-            json!({ "cmd": "Clean", "queue": queue, "state": "completed", "grace": grace, "limit": jobs.len() });
+        let command = json!({ "cmd": "Clean", "queue": queue, "state": "completed", "grace": grace, "limit": limit });
         let response = self.connection.execute_checked(checkpoint, Command::Tree(&command)).await??;
         let ids = parse::rows(&response["ids"], parse::string)
             .map_err(|error| Error::new(ErrorKind::Unconfirmed, error.message))?;
@@ -181,10 +219,12 @@ fn summarize(batch: CleanBatch<'_>, removable: &Removable<'_>, ids: &[String]) -
             obstacle.id
         ));
     }
-    let skipped = (batch.jobs.len() as u64).saturating_sub(removed + removable.kept);
+    // The server does not keep what a retried job needs.
+    let kept = removable.kept.iter().filter(|job| !ids.contains(&job.id)).count() as u64;
+    let skipped = (batch.jobs.len() as u64).saturating_sub(removed + kept);
     Cleaned {
         removed,
-        kept: removable.kept,
+        kept,
         outcomes: Vec::new(),
         skipped,
         unreachable: removable.unreachable.min(skipped),

@@ -19,6 +19,7 @@ pub(crate) struct JobSearch<'a> {
     queue: &'a str,
     states: Vec<&'static str>,
     size: PageSize,
+    is_oldest_first: bool,
     pub cursor: ListCursor,
 }
 
@@ -32,14 +33,26 @@ pub(crate) struct SearchPage {
 impl<'a> JobSearch<'a> {
     pub fn new(client: &'a Client, queue: &'a str, states: &[JobState], page_rows_max: u64) -> JobSearch<'a> {
         let states = states.iter().copied().flat_map(state_names).collect();
-        JobSearch { client, queue, states, size: PageSize::new(page_rows_max), cursor: ListCursor::default() }
+        JobSearch {
+            client,
+            queue,
+            states,
+            size: PageSize::new(page_rows_max),
+            is_oldest_first: false,
+            cursor: ListCursor::default(),
+        }
+    }
+
+    /// Reverses the order, for a search that ends at a certain time.
+    pub fn oldest_first(self) -> JobSearch<'a> {
+        JobSearch { is_oldest_first: true, ..self }
     }
 
     pub async fn next(&mut self) -> Result<SearchPage, Error> {
         let request = |limit: u64| {
             let limit = limit.max(PAGE_ROWS_MIN);
             let offset = self.cursor.offset(limit as usize);
-            json!({ "cmd": "GetJobs", "queue": self.queue, "state": self.states, "offset": offset, "limit": limit, "asc": false })
+            json!({ "cmd": "GetJobs", "queue": self.queue, "state": self.states, "offset": offset, "limit": limit, "asc": self.is_oldest_first })
         };
         let mut page = self.client.connection().query_page(&mut self.size, request).await?;
         let bytes = size_of_value(&page.response);

@@ -44,6 +44,9 @@ pub const TWIN_SEARCH_TIME: Duration = Duration::from_secs(30);
 /// The same limits for a [`DeferredSearch`](crate::DeferredSearch). They are lower, because a long undo repeats that search.
 pub const DEFERRED_SEARCH_BYTES: usize = 16 * 1024 * 1024;
 pub const DEFERRED_SEARCH_TIME: Duration = Duration::from_secs(5);
+/// The same limits for the failed jobs that a cleanup's preview reads.
+pub const FAILED_SEARCH_BYTES: usize = 16 * 1024 * 1024;
+pub const FAILED_SEARCH_TIME: Duration = Duration::from_secs(5);
 
 const FIRST_DELAY: Duration = Duration::from_millis(50);
 const MAX_DELAY: Duration = Duration::from_millis(500);

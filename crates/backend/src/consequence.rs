@@ -23,6 +23,21 @@ pub enum Consequence {
         to_string = "Cannot check all dependencies, because the server's waiting parents are too many or change too fast. Any job with a removed job in its `dependsOn` will wait forever."
     )]
     UncheckedDependents,
+    /// A cleanup deletes a completed child's result, which bunqueue stores with the child.
+    #[strum(
+        to_string = "The job's parent, job `{parent}`, has failed or been retried, and its next run can lack this job's result. To avoid that, clean after the parent has completed."
+    )]
+    DeletesResult { parent: String },
+    /// A cleanup makes bunqueue on PostgreSQL forget that a dependency has completed.
+    #[strum(
+        to_string = "Failed job `{dependent}` depends on the job, and would wait forever after a later retry. To avoid that, retry it before you clean."
+    )]
+    BlocksRetry { dependent: String },
+    /// The search for such failed jobs was incomplete. `reason` is a complete sentence.
+    #[strum(
+        to_string = "Cannot check whether a failed or retried job depends on the job. {reason} Its next run could lack this job's result, or never start."
+    )]
+    UncheckedFailedJobs { reason: String },
     /// A removal ends the series that this job would continue.
     #[strum(to_string = "The job is the next run of a repeating job, so removing it stops all later runs.")]
     EndsSeries,
@@ -130,13 +145,16 @@ impl Consequence {
         // Unchecked dependents concern every job on a server, so skipping those jobs would block all cleanups.
         !matches!(
             self,
-            Consequence::EndsReplacing
+            Consequence::BlocksRetry { .. }
+                | Consequence::DeletesResult { .. }
+                | Consequence::EndsReplacing
                 | Consequence::LacksResult
                 | Consequence::LeavesDependencies
                 | Consequence::MayHaveSucceeded
                 | Consequence::MayExpire
                 | Consequence::ParentStillFails
                 | Consequence::UncheckedDependents
+                | Consequence::UncheckedFailedJobs { .. }
                 | Consequence::UncheckedId { .. }
         )
     }
@@ -157,6 +175,9 @@ impl JobAction {
             | Consequence::LeavesParentWaiting
             | Consequence::LeavesDependencies
             | Consequence::UncheckedDependents
+            | Consequence::DeletesResult { .. }
+            | Consequence::BlocksRetry { .. }
+            | Consequence::UncheckedFailedJobs { .. }
             | Consequence::EndsSeries => self.is_removal(),
             Consequence::RunsTwice { .. }
             | Consequence::MayRunTwice { .. }

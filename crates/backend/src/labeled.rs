@@ -292,6 +292,14 @@ impl Writer for Labeled {
         self.inner.find_deferred_ids(&queue.unlabeled(), search).await
     }
 
+    async fn note_failed_dependents(
+        &self,
+        targets: &mut [crate::Target<Job>],
+        budget: crate::SearchBudget,
+    ) -> Result<()> {
+        self.inner.note_failed_dependents(targets, budget).await
+    }
+
     fn request_of_copy(&self, copy: &JobCopy, now: i64) -> Result<AddRequest> {
         self.inner.request_of_copy(copy, now)
     }

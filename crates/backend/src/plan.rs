@@ -1,9 +1,10 @@
 //! Plans. A preview shows one, and a confirmation applies it. [`Guarded`] has no way to change a server without a plan.
 
+use crate::budget::{FAILED_SEARCH_BYTES, FAILED_SEARCH_TIME, time_limit};
 use crate::saved::ListOrder;
 use crate::{
     AddJob, Backend, Candidate, Cleanup, DeleteSchedule, Guarded, Instant, Intent, Job, JobAction, JobChange, JobLinks,
-    JobState, Key, PurgeQueue, QueueName, Refusal, Result, Selection, SetKeyTtl, Target, Targets,
+    JobState, Key, PurgeQueue, QueueName, Refusal, Result, SearchBudget, Selection, SetKeyTtl, Target, Targets,
 };
 use std::collections::HashSet;
 use std::ops::Deref;
@@ -195,10 +196,18 @@ impl Guarded {
                 let excess = plan.targets.split_off(limit.min(Cleanup::PLAN_JOBS_MAX).min(plan.targets.len()));
                 plan.spare(excess.into_iter().map(|target| target.job));
                 plan.has_more = plan.targets.len() < limit && (!is_late || pages.next().await?.is_some());
-                return Ok(self.plan(plan));
+                return self.finish_clean_plan(plan).await;
             }
         }
         plan.has_more = !pages.omissions().is_empty();
+        self.finish_clean_plan(plan).await
+    }
+
+    async fn finish_clean_plan(&self, mut plan: CleanJobs) -> Result<Plan<CleanJobs>> {
+        if plan.cleanup.state == JobState::Completed && !plan.targets.is_empty() {
+            let budget = SearchBudget::new(FAILED_SEARCH_BYTES, time_limit(FAILED_SEARCH_TIME), false);
+            self.read(self.backend.note_failed_dependents(&mut plan.targets, budget)).await?;
+        }
         Ok(self.plan(plan))
     }
 

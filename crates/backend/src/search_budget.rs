@@ -31,7 +31,7 @@ impl SearchBudget {
     }
 
     /// Returns why some jobs were not checked, as a complete sentence.
-    pub(crate) fn gap(&self) -> Option<&str> {
+    pub fn gap(&self) -> Option<&str> {
         self.gap.as_deref()
     }
 
@@ -80,7 +80,7 @@ impl SearchBudget {
     }
 
     /// Turns a denied or oversized read into a gap, because a search must not block its change.
-    pub(crate) fn tolerate(&mut self, searched: Result<()>) -> Result<()> {
+    pub fn tolerate(&mut self, searched: Result<()>) -> Result<()> {
         match searched {
             Err(Error { kind: ErrorKind::Forbidden | ErrorKind::TooLarge, message, .. }) => {
                 self.mark_incomplete(message);

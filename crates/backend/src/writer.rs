@@ -4,7 +4,7 @@ use crate::saved::{CopyRead, JobCopy};
 use crate::{
     AddEdits, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, DeferredSearch, IdentityCheck, Intent,
     Job, JobChange, Key, ListedJob, ListedSchedule, LogSelection, OriginalAdd, Outcome, PreparedAdd, Purge, QueueName,
-    Result, SetKeyTtl, Target, async_trait,
+    Result, SearchBudget, SetKeyTtl, Target, async_trait,
 };
 use std::sync::Arc;
 
@@ -53,6 +53,11 @@ pub trait Writer: Backend {
 
     /// Searches for the deferred adds that would compete with a job of this queue for its custom ID. Changes nothing.
     async fn find_deferred_ids(&self, _queue: &QueueName, _search: &mut DeferredSearch) -> Result<()> {
+        Ok(())
+    }
+
+    /// Adds a consequence to each completed job whose removal would harm the retry of a failed job. Changes nothing on the server.
+    async fn note_failed_dependents(&self, _targets: &mut [Target<Job>], _budget: SearchBudget) -> Result<()> {
         Ok(())
     }
 
