@@ -1,6 +1,6 @@
 //! Reads jobs and deferred adds exactly as they are stored, and turns such copies into adds.
 
-use crate::bunqueue::deferred;
+use crate::bunqueue::{dead_letters, deferred};
 use crate::group::GROUP_SIZE;
 use crate::onceover::adds::AddPages;
 use crate::onceover::logged_add::{job_fields, job_query, requests};
@@ -8,7 +8,7 @@ use crate::packed::{PackedRecord, decoded_record};
 use crate::pipeline::Pipelined;
 use crate::{Client, Push, ServerKind, parse, replay};
 use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, check_size};
-use onceover_backend::{AddRequest, AddsMode, Decision, Error, ErrorKind, Job, LogSelection, Pages};
+use onceover_backend::{AddRequest, AddsMode, Decision, Error, ErrorKind, Job, JobState, LogSelection, Pages};
 use onceover_engine::model::job_spec::Payload;
 use onceover_wire::json::to_json;
 use serde_json::Value;
@@ -99,6 +99,12 @@ impl Client {
     }
 
     pub(crate) async fn read_copies(&self, jobs: &[Job]) -> Result<Vec<CopyRead>, Error> {
+        let mut copies = self.copy_records(jobs).await?;
+        dead_letters::add_errors(self, &mut copies).await?;
+        Ok(copies)
+    }
+
+    async fn copy_records(&self, jobs: &[Job]) -> Result<Vec<CopyRead>, Error> {
         let as_json = !self.connection.accepts_packed().await?;
         let mut copies = Vec::new();
         let mut bytes = 0;
@@ -182,7 +188,13 @@ impl Client {
         PackedRecord { record, data, generation, .. }: PackedRecord,
         exact: Option<Value>,
     ) -> CopyRead {
-        let Some(job) = parse::job(&record) else { return Ok(None) };
+        let Some(mut job) = parse::job(&record) else { return Ok(None) };
+        if self.kind == ServerKind::Bunqueue
+            && job.state == JobState::Failed
+            && !dead_letters::has_last_failure(&record)
+        {
+            job.finished_at = None;
+        }
         let links = replay::links(&record);
         let mut fields = exact
             .filter(Value::is_object)
