@@ -13,6 +13,8 @@ export class RunningChange {
   private progress = $state('');
   private toast: number | undefined;
   private readonly timer = setInterval(() => void this.poll(), POLL_MS);
+  /** Closing or reloading the tab would stop the change partway. */
+  private readonly askBeforeLeaving = (event: Event): void => event.preventDefault();
 
   constructor(
     private readonly title: string,
@@ -21,6 +23,7 @@ export class RunningChange {
     private readonly isDialogClosed: () => boolean,
   ) {
     runningChanges.count += 1;
+    window.addEventListener('beforeunload', this.askBeforeLeaving);
   }
 
   get status(): string {
@@ -34,6 +37,7 @@ export class RunningChange {
 
   end(): void {
     runningChanges.count -= 1;
+    window.removeEventListener('beforeunload', this.askBeforeLeaving);
     clearInterval(this.timer);
     if (this.toast !== undefined) toasts.close(this.toast);
   }

@@ -112,6 +112,14 @@ it('asks before it quits during a change', async () => {
   expect(shell.asked).toEqual(['closing']);
 });
 
+it('asks before the tab is closed or reloaded only while a change is running', () => {
+  const mayLeave = () => window.dispatchEvent(new Event('beforeunload', { cancelable: true }));
+  const change = new RunningChange('Remove 7 jobs?', 'p1', LOCAL, () => false);
+  expect(mayLeave()).toBe(false);
+  change.end();
+  expect(mayLeave()).toBe(true);
+});
+
 it('quits without a word when nobody is connected and nothing could bring the window back', async () => {
   const shell = new FakeShell({ canKeep: false, log: [] });
   Object.assign(host, { shell });
