@@ -1,7 +1,9 @@
 """A copy counts as brought back exactly if its own work was added again."""
+import contextlib
 import json
 import os
 import re
+import subprocess
 import urllib.request
 from pathlib import Path
 from types import SimpleNamespace
@@ -349,3 +351,42 @@ def test_repeated_undo_passes_a_job_whose_key_has_come_back(t):
     assert "--change" not in run("jobs", t.address, "--removed").stderr
     # A later removal of that key is offered again.
     undo(run(*in_queue(t, "remove", "--all", "--state", "waiting", "--find", "newer", "--yes")).stderr)
+
+
+def remove_three(t):
+    """Returns the command that brings back three removed jobs."""
+    for number in range(3):
+        t.server.add("q", {"v": number})
+    run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes"))
+    return in_queue(t, "replay", "--change", copies(t.address)[0]["saved"]["change"])
+
+
+@on("bullmq", "bunqueue")
+def test_two_commands_at_once_keep_the_order(t):
+    def hold_first_add(chunk):
+        if any(marker in chunk for marker in ADD_MARKERS):
+            t.proxy.on_request = None
+            second.send_yes()
+            # The second command must keep waiting for this add.
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                second.process.wait(1)
+
+    command = remove_three(t)
+    first = Prompt(*command)
+    second = Prompt(*command)
+    t.proxy.on_request = hold_first_add
+    results = [first.confirm(), second.finish()]
+    assert [t.server.data("q", t.server.take("q"))["v"] for _ in range(3)] == [0, 1, 2]
+    assert [code for code, _, _ in results] == [3 * ("Brought back 0 jobs" in error) for _, _, error in results]
+    assert "could not be brought back" not in json.dumps(rows("activity"))
+
+
+@on("bullmq")
+@pytest.mark.parametrize(("others", "code", "message"), [(1, 0, "Brought back 2 jobs."), (3, 3, "Brought back 0 jobs.")])
+def test_a_job_that_comes_back_during_the_prompt_is_no_failure(t, others, code, message):
+    prompt = Prompt(*remove_three(t))
+    for job in range(others):
+        run(*in_queue(t, "replay", "--removed", job + 1, "--yes"))
+    result, _, error = prompt.confirm()
+    contains(" ".join(error.split()), f"{message} Another command or window brought back {others} job")
+    assert (result, payloads(t)) == (code, [0, 1, 2])

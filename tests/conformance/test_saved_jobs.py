@@ -282,8 +282,8 @@ def test_jobs_that_cannot_be_saved_are_counted_and_removed(t, tmp_path):
     large = t.server.add("q", {"text": "y" * 600_000})
     small = t.server.add("q")
     output = run(*clean, ONCEOVER_SAVED_JOBS_MB="1").stderr
-    contains(output, "1 job cannot be saved", "No copy was saved of 1 removed job", f"Not saved: `{large}`.")
-    assert [entry.get("detail") for entry in rows("activity")] == [f'Jobs deleted without a copy: 1 (`{large}`).', None]
+    contains(output, "1 job cannot be saved", "No copy was saved of 1 removed job", f"IDs not saved: `{large}`.")
+    assert [entry.get("detail") for entry in rows("activity")] == [f'Jobs deleted without a copy: 1 (IDs: `{large}`).', None]
     foreign = tmp_path / "notes.txt"
     foreign.write_text("my notes")
     for path in (foreign, foreign / "below"):
@@ -403,7 +403,9 @@ def test_a_flow_can_only_be_read_or_replayed_locally(t):
     result = confirm(t, "removeFlow", id=f"q/{parent}")
     change = result["savedChange"]
     assert result["canBringBack"] is False and "--change" not in run(*in_queue(t, "jobs", "--removed")).stderr
-    assert t.rpc("jobs", removed="only", limit=10)["canBringBack"] is False
+    page = t.rpc("jobs", removed="only", limit=10)
+    [copy] = [row["removed"]["copy"]["id"] for row in page["rows"] if row["state"] == "waiting-children"]
+    assert page["canBringBack"] is False and "Waited for children" in json.dumps(t.rpc("savedCopy", id=copy))
     contains(run(*in_queue(t, "replay", "--change", change, "--yes"), code=3).stderr, "No job can be brought back", "belonged to a flow")
     run(*in_queue(t, "replay", "--removed", child, "--local", "--local-port", t.host.port, "--yes"))
 

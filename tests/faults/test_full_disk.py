@@ -141,7 +141,7 @@ def test_saved_jobs_on_a_nearly_full_disk(disk, jobs, size, room_mib):
         result = broker.rpc({"type": "bulkJobs", "plan": preview["plan"], **removal})
         saved = jobs - int(re.search(r"No copy was saved of (\d+)", result["detail"])[1])
         assert promised <= saved < jobs and result["isWarning"]
-        contains(result["detail"], "Not saved: `", f"` and {jobs - saved - 20} more.")
+        contains(result["detail"], "IDs not saved: `", f"` and {jobs - saved - 20} more.")
         assert wire.call("Count", queue="q")["count"] == 0
         disk.fill(leave=400 << 10)
         contains(broker.rpc({"type": "eraseSavedJobs"})["message"], f"Erased {saved} saved jobs")

@@ -160,7 +160,7 @@ fn unsaved_jobs(receipt: &Receipt) -> Option<String> {
     if !receipt.unsaved_ids.is_empty() {
         let ids: Vec<String> = receipt.unsaved_ids.iter().take(UNSAVED_IDS_MAX).map(|id| quoted(id)).collect();
         let more = if (ids.len() as u64) < receipt.unsaved { ", …" } else { "" };
-        text += &format!(" ({}{more})", ids.join(", "));
+        text += &format!(" (IDs: {}{more})", ids.join(", "));
     }
     Some(text + ".")
 }

@@ -286,7 +286,9 @@ impl<'a> SavedSource<'a> {
         }
         let result = match &progress.error {
             Some(error) => ended_early(error, format!("{} {error}", progress.message())),
-            None if progress.skipped > 0 || progress.is_partial => refused(RefusalCode::Changed, progress.message()),
+            None if progress.added == 0 || progress.skipped > 0 || progress.is_partial => {
+                refused(RefusalCode::Changed, progress.message())
+            }
             None => done(progress.message()),
         };
         let is_unconfirmed = progress.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Unconfirmed);

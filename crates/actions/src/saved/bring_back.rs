@@ -2,6 +2,7 @@
 
 use super::original_adds::OriginalAdds;
 use super::presence::{self, CountedJobs, Presence, unfinished_owner};
+use super::progress::ALREADY_BACK;
 use super::repetition::Repetition;
 use super::send::{Step, linked, reach_primaries, send_batch};
 use super::{Copies, Progress, explain_missing, storage, text};
@@ -60,6 +61,8 @@ pub struct BringBack {
     pub doubt: Option<&'static str>,
     /// The skipped jobs that are known to have come back.
     pub already_back: u64,
+    /// The skipped copies whose add another command may still be sending.
+    in_flight: Vec<i64>,
     /// A warning if the removal deleted other jobs without a copy.
     pub unsaved: Option<String>,
     repeats: bool,
@@ -173,6 +176,7 @@ impl BringBack {
         for (index, number) in numbers.iter().enumerate() {
             let Some(saved) = copies.get(*number)? else { continue };
             if found.is_outdated(&saved) {
+                self.count_back(&saved, saved.replayed_as.is_some());
                 self.skipped.add("concurrent", &saved, CONCURRENT);
                 continue;
             }
@@ -238,7 +242,7 @@ impl BringBack {
         if let Some(repetition) = &repetition
             && !(self.repeats && repetition.can_be_repeated(self.is_single))
         {
-            self.already_back += u64::from(repetition.is_certain());
+            self.count_back(saved, repetition.is_certain());
             self.skipped.add(repetition.name(), saved, repetition.with_advice(saved, self.is_single));
             return Ok(());
         }
@@ -267,6 +271,14 @@ impl BringBack {
         self.removed_at = self.removed_at.max(job.removed_at);
         self.steps.push(step);
         Ok(())
+    }
+
+    fn count_back(&mut self, skipped: &SavedJob, is_certain: bool) {
+        if is_certain {
+            self.already_back += 1;
+        } else if skipped.replays > 0 && skipped.replayed_as.is_none() {
+            self.in_flight.push(skipped.number);
+        }
     }
 
     async fn record_option_warnings(
@@ -400,7 +412,7 @@ impl BringBack {
     /// Says why a plan is empty, for the activity log, which must not quote the reasons of skipped jobs.
     pub fn refusal(&self) -> String {
         if self.already_back > 0 && self.left_out() == 0 {
-            return "The jobs had already come back.".to_owned();
+            return ALREADY_BACK.to_owned();
         }
         self.summary()
     }
@@ -451,6 +463,9 @@ impl BringBack {
                 }
                 progress.error = in_batch(send_batch(copies, steps, &mut progress, on_added)).await.err();
             }
+            let is_back =
+                |number: &&i64| matches!(copies.get(**number), Ok(Some(saved)) if saved.replayed_as.is_some());
+            progress.left_out -= self.in_flight.iter().filter(is_back).count() as u64;
             progress
         })
     }

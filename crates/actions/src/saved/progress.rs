@@ -5,6 +5,8 @@ use onceover_backend::{Decision, Error};
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::words::{plural, visible_sentence};
 
+pub(super) const ALREADY_BACK: &str = "The jobs had already come back.";
+
 /// The result of bringing jobs back.
 #[derive(Default)]
 pub struct Progress {
@@ -12,6 +14,8 @@ pub struct Progress {
     pub added: u64,
     /// The planned jobs that were not added.
     pub skipped: u64,
+    /// The planned jobs that another command or window brought back first.
+    pub(super) overtaken: u64,
     /// See [`BringBack::left_out`](super::BringBack::left_out).
     pub left_out: u64,
     pub error: Option<Error>,
@@ -53,14 +57,17 @@ impl Progress {
         self.left_out + self.skipped
     }
 
-    /// Returns whether every selected job is back, and no step has failed.
+    /// Returns whether every selected job is back, at least one through this change, and no step has failed.
     pub fn is_complete(&self) -> bool {
-        self.error.is_none() && self.omitted() == 0 && !self.is_partial
+        self.error.is_none() && self.added > 0 && self.omitted() == 0 && !self.is_partial
     }
 
     /// Counts the omitted jobs for the activity log, which must not quote their reasons.
     pub fn omission_note(&self) -> Option<String> {
-        (self.omitted() > 0).then(|| format!("{} could not be brought back.", plural(self.omitted(), "job")))
+        match self.omitted() {
+            0 => (self.added == 0).then(|| ALREADY_BACK.to_owned()),
+            jobs => Some(format!("{} could not be brought back.", plural(jobs, "job"))),
+        }
     }
 
     /// Leaves out the error.
@@ -74,6 +81,9 @@ impl Progress {
             }
             message.extend(self.notes.iter().map(|note| format!(" {}", visible_sentence(note))));
         }
+        if self.overtaken > 0 {
+            message += &format!(" Another command or window brought back {} first.", plural(self.overtaken, "job"));
+        }
         if self.left_out > 0 {
             message += &format!(" The preview left out {}.", plural(self.left_out, "job"));
         }
@@ -82,7 +92,10 @@ impl Progress {
             message += &format!(" Skipped {}. {label}{reason}", plural(self.skipped, "job"));
         }
         if self.error.is_some() {
-            message += &format!(" Stopped with {} left.", plural(self.planned - self.added - self.skipped, "job"));
+            message += &format!(
+                " Stopped with {} left.",
+                plural(self.planned - self.added - self.overtaken - self.skipped, "job")
+            );
         }
         message
     }

@@ -4,10 +4,16 @@ use super::repetition::unconfirmed_advice;
 use super::{Copies, Progress, storage};
 use crate::ActionError;
 use crate::adds::{self, AddReport};
+use onceover_backend::budget::{Backoff, time_limit};
+use onceover_backend::interrupt::cancelable;
 use onceover_backend::saved::{CopyStore, deferred_id};
-use onceover_backend::{AddEdits, AddRequest, Backend, Decision, Error, ErrorKind, Job, QueueName, Result};
+use onceover_backend::{AddEdits, AddRequest, Backend, Decision, Error, ErrorKind, Instant, Job, QueueName, Result};
 use onceover_views::text::words::code;
 use std::collections::BTreeSet;
+use std::time::Duration;
+
+const OTHER_ADD_WAIT: Duration = Duration::from_secs(10);
+const OVERTAKEN: &str = "Another command or window has replayed the job or brought it back since the preview.";
 
 /// One planned add.
 pub(super) struct Step {
@@ -57,6 +63,10 @@ pub(super) async fn send_batch(
                 copies.archive.record_progress(1);
                 on_added(&job, &report);
             }
+            Err(ActionError::Refused(_)) if cancelable(is_back_meanwhile(copies, step)).await? => {
+                progress.overtaken += 1;
+                copies.archive.record_progress(1);
+            }
             Err(ActionError::Refused(reason)) => progress.skip(reason),
             Err(ActionError::Unknown(message)) => return Err(Error::new(ErrorKind::Unconfirmed, message)),
             Err(ActionError::Backend(error)) => return Err(error),
@@ -65,10 +75,34 @@ pub(super) async fn send_batch(
     Ok(())
 }
 
+/// Returns whether another command or window has brought the job back. Waits for that add, so that the next job cannot overtake it.
+async fn is_back_meanwhile(copies: &Copies, step: &Step) -> Result<bool> {
+    let deadline = Instant::now() + time_limit(OTHER_ADD_WAIT);
+    let mut backoff = Backoff::default();
+    loop {
+        let saved =
+            copies.get(step.number)?.filter(|saved| saved.change == step.change && saved.replays > step.replays);
+        let Some(saved) = saved else { return Ok(false) };
+        if saved.replayed_as.is_some() {
+            return Ok(true);
+        }
+        if Instant::now() >= deadline || !backoff.wait().await {
+            let message = format!(
+                "Another command or window is bringing back job {}, and its add is not confirmed. If that has ended, try again.",
+                code(&saved.copy.job.id)
+            );
+            return Err(Error::new(ErrorKind::Other, message));
+        }
+    }
+}
+
 async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionError> {
     let refused = |reason: &str| ActionError::Refused(reason.to_owned());
     let saved = copies.get(step.number)?.filter(|saved| saved.change == step.change);
     let saved = saved.ok_or_else(|| refused("A copy was erased after the preview."))?;
+    if saved.replays != step.replays {
+        return Err(refused(OVERTAKEN));
+    }
     let backend = copies.backend(&saved.copy.job.queue)?;
     // A request for Redis has the due time itself, which a deferred add does not have yet.
     let needs_delay =
@@ -94,7 +128,7 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
         return Err(failover_since_preview().into());
     }
     if step.is_outdated || !copies.archive.claim(step.number, step.replays).map_err(storage)? {
-        return Err(refused("Another command or window has replayed the job or brought it back since the preview."));
+        return Err(refused(OVERTAKEN));
     }
     let sent = match adds::send(backend, plan).await {
         // The claim remains, so that the job is not added twice.

@@ -68,7 +68,7 @@ pub fn receipt_warning(receipt: &Receipt) -> Option<String> {
         sentences.push(format!("No copy was saved of {}. {cause}", plural(receipt.unsaved, "removed job")));
     }
     if !receipt.unsaved_ids.is_empty() {
-        sentences.push(format!("Not saved: {}.", listed_ids(&receipt.unsaved_ids, receipt.unsaved)));
+        sentences.push(format!("IDs not saved: {}.", listed_ids(&receipt.unsaved_ids, receipt.unsaved)));
     }
     joined(sentences)
 }

@@ -25,7 +25,9 @@ impl FirstWait {
     pub fn from_options(detail: &BackendJob) -> FirstWait {
         let options = parsed(&detail.options);
         let ms = options["delay"].as_i64().unwrap_or(0);
-        if !detail.children.is_empty() || !detail.job.links.depends_on.is_empty() {
+        // A saved copy does not list its children.
+        let is_parent = detail.job.state == JobState::WaitingChildren || !detail.children.is_empty();
+        if is_parent || !detail.job.links.depends_on.is_empty() {
             FirstWait::Children { until: None }
         } else if ["de", "deduplication"].iter().any(|name| options[name]["reschedule"] == true) {
             FirstWait::Rescheduled
