@@ -7,7 +7,7 @@ from conformance.drivers import Bunqueue
 from conformance.session import Session
 from conformance.test_consequences import fail_flow
 from conformance.test_postgres_keys import start_postgres
-from conformance.test_saved_jobs import copies, in_queue, run
+from conformance.test_saved_jobs import copies, in_queue, rows, run
 from kit.assertions import until
 from kit.proxy import Proxy
 
@@ -46,3 +46,14 @@ def test_copies_have_the_errors_and_times_of_their_dead_letters(t):
     saved = {row["id"]: row for row in copies(t.address)}
     assert {job: row["error"] for job, row in saved.items()} == {job: entry["error"] for job, entry in expected.items()}
     assert saved["parent"]["endedAt"] == expected["parent"]["enteredAt"]
+
+
+def test_the_batches_of_a_removal_share_one_search(t):
+    for job in t.server.wire.call("PUSHB", queue="q", jobs=[{"data": {}}] * 400)["ids"]:
+        t.server.wire.call("Discard", id=job)
+    requests = []
+    t.proxy.on_request = requests.append
+    run(*in_queue(t, "remove", "--all", "--state", "failed", "--yes"))
+    assert sum(row["endedAt"] is not None for row in rows("jobs", t.address, "--removed", "--limit", 400)) == 400
+    # A page has up to 25 entries, and the first pages are shorter.
+    assert b"".join(requests).count(b"\xa3Dlq") < 50

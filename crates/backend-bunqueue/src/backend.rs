@@ -313,6 +313,7 @@ impl Writer for BrokerBackend {
     fn forget_links(&self) {
         self.client.forget_awaited_jobs();
         self.client.forget_result_readers();
+        self.client.forget_dead_letters();
     }
 
     fn identity(&self) -> Arc<IdentityCheck> {

@@ -1,5 +1,6 @@
 //! Finds the links of jobs. A job's record does not name the jobs that depend on it, so those are found among the waiting parents.
 
+use crate::bunqueue::dead_letters::DeadLetters;
 use crate::bunqueue::features::{Feature, UPGRADE};
 use crate::bunqueue::numbers;
 use crate::{Client, JobList, Row, ServerKind, replay, retry_dependencies};
@@ -39,6 +40,7 @@ pub struct LinkCache {
     result_readers: Mutex<Option<(Option<Arc<Awaited>>, Instant)>>,
     /// The ID, version and links of the last job that was checked for a replay. Its record can be large.
     replay: Mutex<Option<(String, String, JobLinks)>>,
+    pub(crate) dead_letters: Mutex<DeadLetters>,
 }
 
 impl Client {
@@ -218,6 +220,10 @@ impl Client {
 
     pub(crate) fn forget_awaited_jobs(&self) {
         *self.links.awaited.lock() = None;
+    }
+
+    pub(crate) fn forget_dead_letters(&self) {
+        *self.links.dead_letters.lock() = DeadLetters::default();
     }
 
     pub(crate) fn forget_result_readers(&self) {
