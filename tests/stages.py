@@ -163,7 +163,7 @@ EXTENDED = [
     Stage("wheel", "The Python wheel installs, and its pytest plugin runs the guide and the example", files("install", "wheel")),
     Stage("codegen", "Code copied from the UI reproduces the original add", ["codegen"]),
     Stage("plan-effects", "Previews cover rules, other jobs with the same key, and reused job IDs",
-          files("conformance", "reused_ids rule_plans twins bulk_order clean_completed early_refusals siblings blocked_parents")
+          files("conformance", "reused_ids rule_plans twins bulk_order clean_completed clean_children early_refusals siblings blocked_parents")
           + files("attach", "plan_dialogs")),
     Stage("saved-jobs", "Removed jobs are saved, and can be brought back",
           files("conformance", "saved_jobs saved_local replace_races bunqueue_races last_check shifting_lists many_parents changed_jobs")

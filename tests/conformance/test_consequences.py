@@ -8,7 +8,6 @@ import pytest
 from conformance.driver_bull import Bull
 from conformance.drivers import HOUR, BullMq, Bunqueue, Onceover
 from conformance.session import Session
-from conformance.test_saved_jobs import run
 from kit.assertions import contains, same, until
 from kit.prompt import Prompt
 
@@ -344,47 +343,6 @@ def test_retry_after_the_completed_child_was_cleaned(t, is_flow):
     same((t.server.state("q", child), prompt.confirm()[0], t.server.take("q")), (None, 0, parent))
     lacks_result = is_flow and not t.server.wire.call("GetChildrenValues", id=parent)["data"]["values"]
     same((f"job `{parent}`, has failed" in cleanup.preview, "without that child's result" in prompt.preview), (lacks_result, lacks_result))
-
-
-def add_ready_parent(t):
-    """Adds a parent to the queue `parents`, and completes its child in `q`."""
-    child = {"data": {"__parentId": "parent", "__parentQueue": "parents"}, "parentId": "parent"}
-    parent = {"data": {"__childrenIds": ["child"]}, "dependsOn": ["child"], "childrenIds": ["child"], "maxAttempts": 1}
-    t.server._call("PUSHF", jobs=[{"id": "child", "queue": "q", "input": child}, {"id": "parent", "queue": "parents", "input": parent}])
-    t.server.complete("q", t.server.take("q"))
-    until("the parent is ready", lambda: t.server.state("parents", "parent") == "waiting")
-
-
-@pytest.mark.parametrize("server", [BUNQUEUE])
-@pytest.mark.parametrize("parent_state", ["new", "failed", "retried", "running again", "completed"])
-def test_a_cleanup_warns_only_if_a_parent_loses_a_result(t, parent_state):
-    add_ready_parent(t)
-    if parent_state != "new":
-        t.server.fail("parents", t.server.take("parents"))
-    if parent_state not in ("new", "failed"):
-        run("retry", t.address, "--queue", "parents", "parent", "--yes")
-    if parent_state in ("running again", "completed"):
-        t.server.take("parents")
-    if parent_state == "completed":
-        t.server.complete("parents", "parent")
-    t.server.add_in_state("q", "completed")
-    cleanup = ask(t, "clean")
-    code, output, *_ = cleanup.confirm()
-    has_result = bool(t.server.wire.call("GetChildrenValues", id="parent")["data"]["values"])
-    is_warned = "Job `child`: The job's parent, job `parent`, has failed" in cleanup.preview
-    same((code, is_warned, json.loads(output)["kept"]), (0, not has_result and parent_state != "completed", int(has_result)))
-
-
-@pytest.mark.parametrize("server", [BUNQUEUE])
-def test_many_failed_jobs_do_not_block_a_cleanup(t):
-    add_ready_parent(t)
-    t.server.fail("parents", t.server.take("parents"))
-    t.server.add_in_state("q", "completed")
-    for _ in range(24):
-        t.server.add_in_state("parents", "failed", data={"text": "x" * 900_000})
-    cleanup = ask(t, "clean")
-    contains(cleanup.preview, "Job `child`: Cannot check whether a failed or retried job depends")
-    same((cleanup.confirm()[0], t.server.state("q", "child")), (0, None))
 
 
 @pytest.mark.parametrize("server", [*BULLMQ, ONCEOVER, BUNQUEUE])

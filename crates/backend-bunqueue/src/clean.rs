@@ -77,13 +77,13 @@ impl Client {
             Ok((removable, removed))
         })
         .await?;
-        if removable.is_age_enough && removed.len() < batch.jobs.len() {
+        if removable.is_age_enough {
             removable.kept = self.passed_over(batch.jobs, &removed).await;
         }
         Ok(summarize(batch, &removable, &removed))
     }
 
-    /// Returns the unchanged jobs that `Clean` has left although its count allowed more. An error must not hide what it has removed.
+    /// Returns the unchanged jobs that `Clean` has left. An error must not hide what it has removed.
     async fn passed_over<'a>(&self, jobs: &'a [Job], removed: &[String]) -> Vec<&'a Job> {
         let mut kept = Vec::new();
         for job in jobs.iter().filter(|job| !removed.contains(&job.id)) {

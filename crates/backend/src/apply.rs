@@ -8,7 +8,8 @@ use crate::tally::Counted;
 use crate::twins::Twins;
 use crate::{
     Backend, Capability, ChangeJobs, CleanBatch, CleanJobs, Cleaned, Consequence, EditJob, Error, ErrorKind, Guarded,
-    Instant, Job, JobAction, JobLinks, KeyKind, Outcome, Plan, ReleaseKeys, RestoreKeys, Result, SetPaused, Target,
+    Instant, Job, JobAction, JobLinks, JobState, KeyKind, Outcome, Plan, ReleaseKeys, RestoreKeys, Result, SetPaused,
+    System, Target,
 };
 use std::time::Duration;
 
@@ -77,9 +78,41 @@ impl Guarded {
         Ok(())
     }
 
+    /// Works like [`Guarded::clean`], after the user has seen the plan. Removes nothing if a job that needs one of the targets has failed
+    /// since then, because bunqueue cannot skip that target.
+    pub async fn clean_after_preview(&self, plan: Plan<CleanJobs>) -> Cleaned {
+        let unchanged = Cleaned { kept: plan.kept, ..Cleaned::default() };
+        match self.prepare_step(self.find_newly_needed(&plan)).await {
+            Ok(None) => self.clean(plan).await,
+            Ok(Some((job, reason))) => {
+                self.count_unsent(&Outcome::Refused(reason.clone()));
+                Cleaned { skipped: plan.targets.len() as u64, refusal: Some((job, reason)), ..unchanged }
+            }
+            Err(error) => Cleaned { error: Some(error), ..unchanged },
+        }
+    }
+
+    /// Returns the ID of such a target, and the reason.
+    async fn find_newly_needed(&self, plan: &CleanJobs) -> Result<Option<(String, String)>> {
+        if self.system() != System::Bunqueue || plan.cleanup.state != JobState::Completed {
+            return Ok(None);
+        }
+        let mut targets: Vec<_> =
+            plan.targets.iter().filter(|target| target.consequences.is_empty()).cloned().collect();
+        self.note_failed_dependents(plan.cleanup, &mut targets).await?;
+        for target in targets {
+            let is_certain = |found: &&Consequence| !matches!(found, Consequence::UncheckedFailedJobs { .. });
+            if let Some(found) = target.consequences.iter().find(is_certain) {
+                return Ok(Some((target.job.id, found.skip_reason())));
+            }
+        }
+        Ok(None)
+    }
+
     /// Removes each target that is still as it was read.
     pub async fn clean(&self, plan: Plan<CleanJobs>) -> Cleaned {
         let (mut total, capability) = (Cleaned { kept: plan.kept, ..Cleaned::default() }, plan.cleanup.capability());
+        let listed = plan.kept + plan.targets.len() as u64;
         let result = async {
             let plan = self.open(plan, capability).await?;
             let CleanJobs { queue, targets, .. } = &plan;
@@ -108,7 +141,9 @@ impl Guarded {
             Ok(())
         };
         let error = result.await.err();
-        Cleaned { error, ..total }
+        // bunqueue can remove a job with an earlier batch, after which its own batch skips it.
+        let skipped = total.skipped.min(listed.saturating_sub(total.removed + total.kept));
+        Cleaned { error, skipped, unreachable: total.unreachable.min(skipped), ..total }
     }
 
     /// Returns the first `size` targets, or fewer if the server is too short of memory to send their copies.

@@ -204,11 +204,16 @@ impl Guarded {
     }
 
     async fn finish_clean_plan(&self, mut plan: CleanJobs) -> Result<Plan<CleanJobs>> {
-        if plan.cleanup.state == JobState::Completed && !plan.targets.is_empty() {
-            let budget = SearchBudget::new(FAILED_SEARCH_BYTES, time_limit(FAILED_SEARCH_TIME), false);
-            self.read(self.backend.note_failed_dependents(&mut plan.targets, budget)).await?;
-        }
+        self.note_failed_dependents(plan.cleanup, &mut plan.targets).await?;
         Ok(self.plan(plan))
+    }
+
+    pub(crate) async fn note_failed_dependents(&self, cleanup: Cleanup, targets: &mut [Target<Job>]) -> Result<()> {
+        if cleanup.state != JobState::Completed || targets.is_empty() {
+            return Ok(());
+        }
+        let budget = SearchBudget::new(FAILED_SEARCH_BYTES, time_limit(FAILED_SEARCH_TIME), false);
+        self.read(self.backend.note_failed_dependents(targets, budget)).await
     }
 
     async fn select(&self, action: JobAction, selection: Selection, mut jobs: Vec<Job>) -> Result<Targets<Job>> {

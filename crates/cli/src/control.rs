@@ -77,7 +77,10 @@ pub async fn clean(
             return Ok(FAILURE);
         }
         let has_more = plan.has_more;
-        let step = with_progress(archive, plan.targets.len() as u64, backend.clean(plan)).await;
+        let total = plan.targets.len() as u64;
+        let clean =
+            async { if args.yes { backend.clean(plan).await } else { backend.clean_after_preview(plan).await } };
+        let step = with_progress(archive, total, clean).await;
         cleaned.removed += step.removed;
         cleaned.skipped += step.skipped;
         cleaned.unreachable += step.unreachable;

@@ -14,6 +14,7 @@ const UNCHECKED: &str =
     "The removal was not confirmed, and Onceover cannot check whether the server still has the job.";
 const MAY_BE_APPLIED: &str =
     "Onceover has no confirmation of the removal, so this deferred add may have become a job instead.";
+pub(super) const KEEP_ORDER: &str = "To keep the order, do that before you bring back the remaining jobs.";
 
 #[derive(Clone, Copy, strum::IntoStaticStr)]
 enum Kind {
@@ -127,7 +128,8 @@ impl Repetition {
     /// Explains why the job is skipped. `is_single` is false if the user has selected a whole change.
     pub fn with_advice(&self, saved: &SavedJob, is_single: bool) -> String {
         let advice = match self.kind {
-            Kind::Sent => &unconfirmed_advice(saved),
+            Kind::Sent if is_single => &unconfirmed_advice(saved),
+            Kind::Sent => &format!("{} {KEEP_ORDER}", unconfirmed_advice(saved)),
             Kind::Unchecked => &format!("Try again later. To add it without that check, {}.", only_that_job(saved)),
             Kind::Deferred => &format!(
                 "If no later job has had its key and payload, and no newer add has made it obsolete, {}.",

@@ -1,6 +1,6 @@
 //! Sends the adds that bring saved jobs back, and records each on its copy.
 
-use super::repetition::unconfirmed_advice;
+use super::repetition::{KEEP_ORDER, unconfirmed_advice};
 use super::{Copies, Progress, storage};
 use crate::ActionError;
 use crate::adds::{self, AddReport};
@@ -88,10 +88,12 @@ async fn is_back_meanwhile(copies: &Copies, step: &Step) -> Result<bool> {
         }
         if Instant::now() >= deadline || !backoff.wait().await {
             let message = format!(
-                "Another command or window is bringing back job {}, and its add is not confirmed. If that has ended, try again.",
-                code(&saved.copy.job.id)
+                "Another command or window is bringing back job {}, and its add is not confirmed. If it has stopped, that job may \
+                 be back. {} {KEEP_ORDER}",
+                code(&saved.copy.job.id),
+                unconfirmed_advice(&saved)
             );
-            return Err(Error::new(ErrorKind::Other, message));
+            return Err(Error::new(ErrorKind::Forbidden, message));
         }
     }
 }

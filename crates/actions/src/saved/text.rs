@@ -60,7 +60,7 @@ pub fn receipt_warning(receipt: &Receipt) -> Option<String> {
     }
     if !receipt.unchecked.is_empty() && receipt.saved > 0 {
         sentences.push(format!(
-            "Onceover cannot tell whether another client changed {} at the moment of its removal. If so, the copy lacks that change.",
+            "Onceover cannot tell whether another client changed {} at the moment of removal. The saved copy would lack such a change.",
             named_jobs(&receipt.unchecked)
         ));
     }

@@ -46,6 +46,9 @@ pub async fn clean(source: &dyn RowSource, plan_id: Option<&str>, request: Clean
         }
     };
     let (queue, has_more, cleaned) = match plan {
+        CleanPlan::Oldest(plan) if plan_id.is_some() => {
+            (plan.queue.clone(), plan.has_more, backend.clean_after_preview(plan).await)
+        }
         CleanPlan::Oldest(plan) => (plan.queue.clone(), plan.has_more, backend.clean(plan).await),
         CleanPlan::All(plan) => (plan.queue.clone(), false, backend.purge(plan).await?.jobs),
     };
