@@ -1,14 +1,14 @@
 //! Reads jobs and deferred adds exactly as they are stored, and turns such copies into adds.
 
-use crate::bunqueue::{dead_letters, deferred};
+use crate::bunqueue::deferred;
 use crate::group::GROUP_SIZE;
 use crate::onceover::adds::AddPages;
 use crate::onceover::logged_add::{job_fields, job_query, requests};
 use crate::packed::{PackedRecord, decoded_record};
 use crate::pipeline::Pipelined;
-use crate::{Client, Push, ServerKind, parse, replay};
+use crate::{Client, Push, ServerKind, dead_letters, parse, replay};
 use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, check_size};
-use onceover_backend::{AddRequest, AddsMode, Decision, Error, ErrorKind, Job, JobState, LogSelection, Pages};
+use onceover_backend::{AddRequest, AddsMode, Decision, Error, ErrorKind, Job, LogSelection, Pages};
 use onceover_engine::model::job_spec::Payload;
 use onceover_wire::json::to_json;
 use serde_json::Value;
@@ -99,12 +99,6 @@ impl Client {
     }
 
     pub(crate) async fn read_copies(&self, jobs: &[Job]) -> Result<Vec<CopyRead>, Error> {
-        let mut copies = self.copy_records(jobs).await?;
-        dead_letters::add_errors(self, &mut copies).await?;
-        Ok(copies)
-    }
-
-    async fn copy_records(&self, jobs: &[Job]) -> Result<Vec<CopyRead>, Error> {
         let as_json = !self.connection.accepts_packed().await?;
         let mut copies = Vec::new();
         let mut bytes = 0;
@@ -147,6 +141,9 @@ impl Client {
             }
             records.push(record);
         }
+        dead_letters::complete(self, records.iter_mut().flatten().map(|found| &mut found.record).collect())
+            .await
+            .ok()?;
         let mut responses = self.query_group(&queries).await?.into_iter();
         let mut copies = Vec::with_capacity(jobs.len());
         for record in records {
@@ -163,10 +160,11 @@ impl Client {
     }
 
     async fn read_copy(&self, listed: &Job, as_json: bool) -> CopyRead {
-        match self.find_record(self.record_query(&listed.id), &listed.id, as_json).await? {
-            Some(record) => self.copy_of(record).await,
-            None => Ok(None),
-        }
+        let Some(mut found) = self.find_record(self.record_query(&listed.id), &listed.id, as_json).await? else {
+            return Ok(None);
+        };
+        dead_letters::complete(self, vec![&mut found.record]).await?;
+        self.copy_of(found).await
     }
 
     /// A record lacks Onceover's own deduplication options.
@@ -188,13 +186,7 @@ impl Client {
         PackedRecord { record, data, generation, .. }: PackedRecord,
         exact: Option<Value>,
     ) -> CopyRead {
-        let Some(mut job) = parse::job(&record) else { return Ok(None) };
-        if self.kind == ServerKind::Bunqueue
-            && job.state == JobState::Failed
-            && !dead_letters::has_last_failure(&record)
-        {
-            job.finished_at = None;
-        }
+        let Some(job) = parse::job(&record) else { return Ok(None) };
         let links = replay::links(&record);
         let mut fields = exact
             .filter(Value::is_object)

@@ -2,7 +2,7 @@
 
 use crate::bunqueue::{held_id, numbers};
 use crate::cache::{Row, unload, values};
-use crate::{Client, ServerKind, parse};
+use crate::{Client, ServerKind, dead_letters, parse};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Content, Error, JobDetail, JobField, JobState};
 use serde_json::{Value, json};
@@ -29,6 +29,13 @@ impl Client {
             }
         }
         Ok(None)
+    }
+
+    /// Works like [`Client::record`], but also finds the last failure of a failed job.
+    async fn complete_record(&self, id: &str) -> Result<Option<Value>, Error> {
+        let mut record = self.record(id).await?;
+        dead_letters::complete(self, record.iter_mut().collect()).await?;
+        Ok(record)
     }
 
     /// Returns a job's state, if the job exists.
@@ -66,7 +73,7 @@ impl Client {
         if let Some(row) = self.unchanged_row(id).await? {
             return Ok(Some(row));
         }
-        let Some(record) = self.record(id).await? else { return Ok(None) };
+        let Some(record) = self.complete_record(id).await? else { return Ok(None) };
         self.cache_if_large(&record);
         Ok(Row::new(&record).map(Row::unloaded))
     }
@@ -85,7 +92,7 @@ impl Client {
             }
             return Ok(Some(detail));
         }
-        let Some(record) = self.record(id).await? else { return Ok(None) };
+        let Some(record) = self.complete_record(id).await? else { return Ok(None) };
         Ok(self.cache_if_large(&record).or_else(|| parse::detail(&record)))
     }
 
@@ -94,7 +101,7 @@ impl Client {
         let detail = if load.iter().all(|field| *field == JobField::Logs) {
             self.detail(id).await?
         } else {
-            self.record(id).await?.and_then(|record| {
+            self.complete_record(id).await?.and_then(|record| {
                 self.cache_if_large(&record);
                 parse::detail(&record)
             })

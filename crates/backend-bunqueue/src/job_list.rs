@@ -9,7 +9,7 @@
 use crate::bunqueue::features::{Feature, UPGRADE};
 use crate::bunqueue::numbers;
 use crate::cache::{ListId, ListStart, Row};
-use crate::{Client, listed_options, parse};
+use crate::{Client, dead_letters, listed_options, parse};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Error, ErrorKind, JobState, ListCursor, Omission};
 use serde_json::{Value, json};
@@ -190,7 +190,9 @@ impl JobList {
         let Some(last) = self.cached.run.len().checked_sub(1) else { return Ok(None) };
         if self.cursor.position() + last >= self.cached.unchanged_rows {
             let request = page_request(&self.id, (self.cursor.position() + last) as u64, 1);
-            let found = parse::listed_jobs(&self.client.connection.query(request).await?, Row::new)?.pop().flatten();
+            let mut response = self.client.connection.query(request).await?;
+            dead_letters::complete_page(&self.client, &mut response).await?;
+            let found = parse::listed_jobs(&response, Row::new)?.pop().flatten();
             let Some(found) = found.filter(|found| found.job.id == self.cached.run[last].job.id) else {
                 self.cached.is_behind = true;
                 self.cached.misses += 1;
@@ -210,7 +212,8 @@ impl JobList {
             let limit = limit.max(self.page_rows_min);
             page_request(&self.id, self.cursor.offset(limit as usize) as u64, limit)
         };
-        let page = self.client.connection.query_page(&mut self.size, request).await?;
+        let mut page = self.client.connection.query_page(&mut self.size, request).await?;
+        dead_letters::complete_page(&self.client, &mut page.response).await?;
         let counted = self.doubtful_count().await?;
         let listed = parse::listed_jobs(&page.response, |record| {
             let mut row = Row::new(record)?;

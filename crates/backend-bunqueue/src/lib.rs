@@ -14,6 +14,7 @@ mod checked;
 mod clean;
 mod connection;
 mod copies;
+mod dead_letters;
 mod dependencies;
 mod edit;
 mod flow_nodes;

@@ -1,8 +1,8 @@
 //! Finds the links of jobs. A job's record does not name the jobs that depend on it, so those are found among the waiting parents.
 
-use crate::bunqueue::dead_letters::DeadLetters;
 use crate::bunqueue::features::{Feature, UPGRADE};
 use crate::bunqueue::numbers;
+use crate::dead_letters::DeadLetters;
 use crate::{Client, JobList, Row, ServerKind, replay, retry_dependencies};
 use onceover_backend::{
     Consequence, Error, ErrorKind, FAILED_NOT_EDITABLE, Job, JobAction, JobChange, JobLinks, JobState, Refusal,
@@ -80,6 +80,7 @@ impl Client {
                 }
                 found.consequences.extend((job.links.stalls > 0).then_some(Consequence::MayHaveSucceeded));
                 found.consequences.extend(job.links.expires_at.map(|_| Consequence::MayExpire));
+                found.consequences.extend(job.finished_at.is_none().then_some(Consequence::UnknownAge));
             }
             if job.links.expires_at.is_some_and(|at| at <= now) {
                 for change in [JobChange::Retry, JobChange::Promote] {

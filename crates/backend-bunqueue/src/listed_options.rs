@@ -1,12 +1,13 @@
 //! Summarizes the options in a job record.
 
+use crate::dead_letters::FAILED_AT;
 use crate::parse::timestamp;
 use onceover_backend::ListedOptions;
 use serde_json::Value;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Every other field counts as an option, so that one which a newer server adds is compared too.
-const NOT_OPTIONS: [&str; 11] = [
+const NOT_OPTIONS: [&str; 12] = [
     "id",
     "data",
     "createdAt",
@@ -18,6 +19,7 @@ const NOT_OPTIONS: [&str; 11] = [
     "returnvalue",
     "failedReason",
     "stacktrace",
+    FAILED_AT,
 ];
 
 pub fn of_record(record: &Value) -> Option<ListedOptions> {

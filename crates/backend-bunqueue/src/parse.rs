@@ -1,6 +1,7 @@
 //! Converts responses to the types of `onceover_backend` (docs/protocol.md, "Job record").
 
 use crate::bunqueue::{deferred, numbers};
+use crate::dead_letters;
 use onceover_backend::{Content, Dedup, Error, ErrorKind, Job, JobDetail, JobState, QueueName, RowLinks, Schedule};
 use serde::Deserialize;
 use serde_json::Value;
@@ -84,10 +85,13 @@ struct Step {
 pub(crate) fn job(job: &Value) -> Option<Job> {
     let record = JobRecord::deserialize(job).ok()?;
     let state = record.state;
-    let mut finished_at = record.completed_at;
-    if state == JobState::Failed {
-        finished_at = finished_at.or_else(|| record.timeline?.last()?.timestamp);
-    }
+    let finished_at = if state != JobState::Failed {
+        record.completed_at
+    } else if dead_letters::has_last_failure(job) {
+        record.completed_at.or_else(|| record.timeline?.last()?.timestamp)
+    } else {
+        job[dead_letters::FAILED_AT].as_f64()
+    };
     let links = crate::replay::links(job);
     Some(Job {
         queue: queue(record.queue),
@@ -146,6 +150,7 @@ pub(crate) fn detail(record: &Value) -> Option<JobDetail> {
     for name in ["id", "queue", "name", "data", "state", "returnvalue", "failedReason", "stacktrace", "timeline"] {
         options.as_object_mut()?.remove(name);
     }
+    options.as_object_mut()?.remove(dead_letters::FAILED_AT);
     let stack: Vec<String> = strings(&record["stacktrace"]);
     Some(JobDetail {
         job: job(record)?,

@@ -15,7 +15,7 @@ const RESULTS_BYTES_MAX: usize = 4 * ROUND_TRIP_BYTES;
 pub async fn check(client: &Client, job: &Job, links: &mut JobLinks) -> Result<(), Error> {
     let mut failed = Vec::new();
     let mut removed = Vec::new();
-    let mut has_unfinished = false;
+    let mut unfinished = None;
     let mut has_other_cause = false;
     for id in &job.links.depends_on {
         let state = client.state(id).await?;
@@ -26,13 +26,14 @@ pub async fn check(client: &Client, job: &Job, links: &mut JobLinks) -> Result<(
                 let child = client.detail(id).await?.filter(|child| !child.may_fail);
                 failed.extend(child.map(|child| (child.job.queue.name, child.job.id)));
             }
-            Some(state) => has_unfinished |= state.is_unfinished(),
+            Some(state) if state.is_unfinished() => unfinished = Some(id),
+            Some(_) => {}
         }
     }
     if client.kind() == ServerKind::Onceover {
         links.failed_children = failed;
-    } else if has_unfinished || !failed.is_empty() {
-        links.consequences.push(Consequence::DoesNotWait);
+    } else if let Some(dependency) = failed.first().map(|(_, id)| id).or(unfinished) {
+        links.consequences.push(Consequence::DoesNotWait { dependency: dependency.clone() });
     }
     if removed.is_empty() {
         return Ok(());
@@ -42,7 +43,7 @@ pub async fn check(client: &Client, job: &Job, links: &mut JobLinks) -> Result<(
     } else if job.started_at.is_some() {
         links.consequences.extend(check_removed(client, job, &removed).await?);
     } else if job.state == JobState::Failed && job.error.is_none() && !has_other_cause {
-        // A bunqueue server leaves a child's error out of the parent's record.
+        // A child's error is only in the parent's dead letter entry, which may not have been found.
         links.consequences.push(Consequence::MayRunWithoutChild);
     }
     Ok(())

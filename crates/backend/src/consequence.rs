@@ -38,6 +38,9 @@ pub enum Consequence {
         to_string = "Cannot check whether a failed or retried job depends on the job. {reason} Its next run could lack this job's result, or never start."
     )]
     UncheckedFailedJobs { reason: String },
+    /// A cleanup may remove a job that has failed more recently than its age limit allows.
+    #[strum(to_string = "Cannot tell when the job failed, so its age counts from its add.")]
+    UnknownAge,
     /// A removal ends the series that this job would continue.
     #[strum(to_string = "The job is the next run of a repeating job, so removing it stops all later runs.")]
     EndsSeries,
@@ -76,9 +79,9 @@ pub enum Consequence {
     MayRunWithoutChild,
     /// A bunqueue server queues a retried job at once.
     #[strum(
-        to_string = "A child or dependency of the job has not completed, and a bunqueue server can run a retried job without waiting for it. Retry this job after that one has completed."
+        to_string = "The job's child or dependency `{dependency}` has not completed, and a bunqueue server can run a retried job without waiting for it. Retry this job after that one has completed."
     )]
-    DoesNotWait,
+    DoesNotWait { dependency: String },
     /// A bunqueue server deletes a child's result with the child.
     #[strum(to_string = "A child of the job no longer exists, so the job would run without that child's result.")]
     LacksResult,
@@ -156,6 +159,7 @@ impl Consequence {
                 | Consequence::UncheckedDependents
                 | Consequence::UncheckedFailedJobs { .. }
                 | Consequence::UncheckedId { .. }
+                | Consequence::UnknownAge
         )
     }
 
@@ -171,6 +175,7 @@ impl JobAction {
         let is_retry = self == JobAction::Change(JobChange::Retry);
         let applies = |consequence: &&Consequence| match consequence {
             Consequence::MayStillRun => self == JobAction::Change(JobChange::Requeue),
+            Consequence::UnknownAge => self == JobAction::Clean,
             Consequence::DeletesDeferredAdd
             | Consequence::LeavesParentWaiting
             | Consequence::LeavesDependencies
@@ -184,7 +189,7 @@ impl JobAction {
             | Consequence::EndsTtl { .. }
             | Consequence::RunsWithoutChild
             | Consequence::MayRunWithoutChild
-            | Consequence::DoesNotWait
+            | Consequence::DoesNotWait { .. }
             | Consequence::LacksResult
             | Consequence::MayWaitForever
             | Consequence::ParentRunsTwice { .. }

@@ -3,7 +3,6 @@
 
 pub mod add;
 pub mod background;
-pub mod dead_letters;
 pub mod deferred;
 pub mod deferred_ids;
 pub mod failed_dependents;

@@ -1,0 +1,130 @@
+"""A failed bunqueue job has the error and time of its last failure, even if only its dead letter entry records them."""
+import contextlib
+import time
+
+import pytest
+
+from conformance.drivers import HOUR, Bunqueue, Onceover
+from conformance.session import Session
+from conformance.test_consequences import ask, fail_flow, local
+from conformance.test_postgres_keys import start_postgres
+from conformance.test_saved_jobs import copies, in_queue, rows, run
+from kit.assertions import contains, until
+from kit.proxy import Proxy, Relay
+
+pytestmark = pytest.mark.usefixtures("own_activity_log")
+
+
+@pytest.fixture(params=["sqlite", "postgres", "onceover"])
+def t(request, running, broker):
+    with contextlib.ExitStack() as stack:
+        if request.param == "onceover":
+            driver = Onceover(stack)
+        else:
+            driver = Bunqueue(stack, running(start_postgres).create_database() if request.param == "postgres" else None)
+        yield Session(broker, driver, stack.enter_context(Proxy(driver.port)), "q")
+
+
+def failure(error, timestamp):
+    # The server reads its clock twice for an ordinary failure.
+    return (error, None if error == "no stock" else timestamp)
+
+
+def failures(t):
+    return {entry["job"]["id"]: failure(entry["error"], entry["enteredAt"]) for entry in t.server.wire.call("Dlq", queue="q")["entries"]}
+
+
+def reported(jobs, end="endedAt"):
+    return {job["id"].removeprefix("q/"): failure(job["error"], job[end]) for job in jobs}
+
+
+def hours_ago(hours):
+    """Returns a float, because bunqueue rejects a 64-bit integer."""
+    return time.time() // 0.001 - hours * HOUR
+
+
+def fail_attempts(t, job, attempts, error="attempt"):
+    for attempt in range(attempts):
+        pulled = until("the job is ready", lambda: (response := t.server.wire.call("PULL", queue="q", owner="worker")).get("job") and response)
+        t.server.wire.call("FAIL", id=job, token=pulled["token"], error=f"{error} {attempt}")
+
+
+def fail_repeatedly(t):
+    """Returns a job with more steps than the 20 that its record has room for."""
+    job = t.server.wire.call("PUSH", queue="q", data={}, maxAttempts=12, backoff=0)["id"]
+    fail_attempts(t, job, 12)
+    return job
+
+
+def discard_many(t, count, **options):
+    jobs = t.server.wire.call("PUSHB", queue="q", jobs=[{"data": {}, **options}] * count)["ids"]
+    for job in jobs:
+        t.server.wire.call("Discard", id=job)
+    until("all jobs have failed", lambda: failures(t).keys() >= set(jobs))
+    return jobs
+
+
+def test_lists_drawers_and_copies_agree_with_the_dead_letters(t):
+    fail_flow(t)
+    # These fill more than one page.
+    for _ in range(30):
+        t.server.add_in_state("q", "failed")
+    repeated = fail_repeatedly(t)
+    discard_many(t, 1)
+    until("all jobs have failed", lambda: len(failures(t)) == 34)
+    expected = failures(t)
+    assert expected[repeated][0] == "attempt 11"
+    assert reported(t.cli("jobs", "--state", "failed")) == expected
+    for job in ("parent", repeated):
+        assert reported(t.cli("jobs", "--id", job)) == {job: expected[job]}
+    t.connect()
+    for ui in [t, local(t)] if isinstance(t.server, Onceover) else [t]:
+        assert reported(ui.rows("jobs", states=["failed"]), "finishedAt") == expected
+        assert ui.rpc("job", id=ui.id(repeated) if ui is t else repeated)["errors"][0]["message"] == "attempt 11"
+    run(*in_queue(t, "remove", "--all", "--state", "failed", "--yes"))
+    assert reported(copies(t.address)) == expected
+
+
+def test_an_open_drawer_shows_the_failure_after_a_retry(t):
+    job = fail_repeatedly(t)
+    t.connect()
+    assert t.rpc("job", id=t.id(job))["row"]["error"] == "attempt 11"
+    t.server.wire.call("RetryDlq", queue="q", jobId=job)
+    fail_attempts(t, job, 12, "retry")
+    t.wait("the drawer has the new error", lambda: t.rpc("job", id=t.id(job))["row"]["error"] == "retry 11")
+
+
+def test_a_cleanup_counts_the_age_from_the_failure(t):
+    job = t.server.add("q", timestamp=hours_ago(3))
+    t.server.wire.call("Discard", id=job)
+    until("the job has failed", lambda: failures(t))
+    t.cli("clean", "--state", "failed", "--older-than", "1h", "--yes")
+    assert t.server.state("q", job) == "failed"
+    cleanup = ask(t, "clean", "--state", "failed")
+    assert "Cannot tell" not in cleanup.preview
+    assert (cleanup.confirm()[0], t.server.state("q", job)) == (0, None)
+
+
+@pytest.mark.parametrize("t", ["sqlite"], indirect=True)
+def test_unreadable_dead_letters_block_nothing(t):
+    [job] = discard_many(t, 1)
+    with Relay(t.server.port, lambda command, forward: {"ok": False, "error": "denied"} if command["cmd"] == "Dlq" else forward(command)) as relay:
+        t.address = t.server.address(port=relay.port)
+        assert reported(t.cli("jobs", "--state", "failed")) == {job: (None, None)}
+        cleanup = ask(t, "clean", "--state", "failed")
+        contains(cleanup.preview, "Cannot tell when the job failed")
+        assert (cleanup.confirm()[0], list(reported(copies(t.address)))) == (0, [job])
+
+
+@pytest.mark.parametrize("hours_waited", [0, 3])
+def test_the_pages_of_a_list_share_one_search(t, hours_waited):
+    discard_many(t, 400, timestamp=hours_ago(hours_waited))
+    requests = []
+    t.proxy.on_request = requests.append
+    assert reported(t.cli("jobs", "--state", "failed", "--limit", "400")) == failures(t)
+    # A page has up to 25 entries, and the first pages are shorter.
+    assert b"".join(requests).count(b"\xa3Dlq") < 50
+    requests.clear()
+    run(*in_queue(t, "remove", "--all", "--state", "failed", "--yes"))
+    assert sum(row["endedAt"] is not None for row in rows("jobs", t.address, "--removed", "--limit", 400)) == 400
+    assert b"".join(requests).count(b"\xa3Dlq") < 100
