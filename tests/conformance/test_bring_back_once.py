@@ -390,3 +390,35 @@ def test_a_job_that_comes_back_during_the_prompt_is_no_failure(t, others, code, 
     result, _, error = prompt.confirm()
     contains(" ".join(error.split()), f"{message} Another command or window brought back {others} job")
     assert (result, payloads(t)) == (code, [0, 1, 2])
+
+
+@on("bullmq")
+@pytest.mark.usefixtures("shared_files")
+def test_a_dialog_whose_jobs_have_all_come_back_shows_no_error(t):
+    command = remove_three(t)
+    t.connect(allow_changes=True)
+    plan = t.rpc("bringBackPreview", id=command[-1])["plan"]
+    run(*command, "--yes")
+    result = t.change("bringBack", id=command[-1], plan=plan)
+    contains(result["message"], "brought back 3 jobs first")
+    assert (result.get("isWarning"), payloads(t)) == (None, [0, 1, 2])
+
+
+@on("bullmq")
+def test_another_commands_unconfirmed_add_stops_the_change(t, monkeypatch):
+    def cut(chunk):
+        if ADD_MARKERS[0] in chunk:
+            raise Disconnect
+
+    command = remove_three(t)
+    monkeypatch.setenv("ONCEOVER_TEST_TIME_FACTOR", "1")
+    second = Prompt(*command)
+    t.proxy.on_request = cut
+    run(*command, "--yes", code=1)
+    t.proxy.on_request = None
+    code, _, error = second.confirm()
+    assert (code, payloads(t)) == (1, [])
+    advice = re.search(r"`(--change \S+ --removed \S+ --again)`", " ".join(error.split()))[1]
+    run(*in_queue(t, "replay", *advice.split(), "--yes"))
+    run(*command, "--yes")
+    assert [t.server.data("q", t.server.take("q"))["v"] for _ in range(3)] == [0, 1, 2]

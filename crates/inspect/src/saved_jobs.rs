@@ -286,6 +286,7 @@ impl<'a> SavedSource<'a> {
         }
         let result = match &progress.error {
             Some(error) => ended_early(error, format!("{} {error}", progress.message())),
+            None if progress.is_all_back() => done(progress.message()),
             None if progress.added == 0 || progress.skipped > 0 || progress.is_partial => {
                 refused(RefusalCode::Changed, progress.message())
             }
@@ -302,7 +303,7 @@ impl<'a> SavedSource<'a> {
         if let Some(detail) = detail {
             ending = Ending { is_detail_safe: true, ..ending.because(detail) };
         }
-        let is_warning = (result.ok && (!progress.is_complete() || unsaved.is_some())).then_some(true);
+        let is_warning = (result.ok && (!progress.is_all_back() || unsaved.is_some())).then_some(true);
         let detail = joined(result.detail.clone().into_iter().chain(unsaved));
         Ok(ActionResult { ending: Some(ending), is_warning, detail, ..result })
     }

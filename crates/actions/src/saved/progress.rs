@@ -57,9 +57,14 @@ impl Progress {
         self.left_out + self.skipped
     }
 
-    /// Returns whether every selected job is back, at least one through this change, and no step has failed.
+    /// Returns whether every selected job is back, and no step has failed.
+    pub fn is_all_back(&self) -> bool {
+        self.error.is_none() && self.omitted() == 0 && !self.is_partial
+    }
+
+    /// Works like [`Progress::is_all_back`], but this change must have added a job.
     pub fn is_complete(&self) -> bool {
-        self.error.is_none() && self.added > 0 && self.omitted() == 0 && !self.is_partial
+        self.is_all_back() && self.added > 0
     }
 
     /// Counts the omitted jobs for the activity log, which must not quote their reasons.
