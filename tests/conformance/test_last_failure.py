@@ -111,6 +111,8 @@ def test_unreadable_dead_letters_block_nothing(t):
     with Relay(t.server.port, lambda command, forward: {"ok": False, "error": "denied"} if command["cmd"] == "Dlq" else forward(command)) as relay:
         t.address = t.server.address(port=relay.port)
         assert reported(t.cli("jobs", "--state", "failed")) == {job: (None, None)}
+        t.connect()
+        assert t.rpc("job", id=t.id(job))["life"] == []
         cleanup = ask(t, "clean", "--state", "failed")
         contains(cleanup.preview, "Cannot tell when the job failed")
         assert (cleanup.confirm()[0], list(reported(copies(t.address)))) == (0, [job])

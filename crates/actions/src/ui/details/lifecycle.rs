@@ -44,7 +44,12 @@ pub(super) fn lifecycle(detail: &BackendJob, first_wait: FirstWait, now: i64) ->
     let job = &detail.job;
     let Some(from) = job.added_at else { return Vec::new() };
     let runs = if detail.runs.is_empty() { Vec::from_iter(last_run(detail)) } else { detail.runs.clone() };
-    let to = runs.first().map(|run| run.started_at).or(job.finished_at).or(job.removed_at);
+    let waited_until = runs.first().map(|run| run.started_at).or(job.finished_at);
+    // A failed job is no longer waiting, even if the server does not say when it failed.
+    if waited_until.is_none() && job.state == JobState::Failed {
+        return Vec::new();
+    }
+    let to = waited_until.or(job.removed_at);
     let lacks_runs = detail.omitted_runs > 0 || (detail.runs.is_empty() && has_earlier_attempts(detail));
     let mut spans = match first_wait {
         _ if lacks_runs => vec![unrecorded_span(from, to)],
