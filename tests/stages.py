@@ -166,7 +166,7 @@ EXTENDED = [
           files("conformance", "reused_ids rule_plans twins bulk_order clean_completed clean_children early_refusals siblings blocked_parents")
           + files("attach", "plan_dialogs")),
     Stage("saved-jobs", "Removed jobs are saved, and can be brought back",
-          files("conformance", "saved_jobs saved_local replace_races bunqueue_races last_check shifting_lists many_parents changed_jobs")
+          files("conformance", "saved_jobs saved_local local_replay replace_races bunqueue_races last_check shifting_lists many_parents changed_jobs")
           + files("conformance", "copy_matches copy_fates bring_back_once interrupts round_trips rollbacks")
           + files("conformance", "indirect_losses reverted_edits tied_jobs saved_format promised_copies group_removal missing_copies replayed_flows")
           + files("conformance", "exact_numbers older_payloads numeric_keys restricted_redis old_bunqueue new_bunqueue deferred_adds deferred_ids")

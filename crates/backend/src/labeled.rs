@@ -312,6 +312,10 @@ impl Writer for Labeled {
         self.inner.forget_links();
     }
 
+    fn server_ids(&self) -> Vec<String> {
+        self.inner.server_ids()
+    }
+
     fn identity(&self) -> Arc<IdentityCheck> {
         self.inner.identity()
     }

@@ -253,11 +253,6 @@ pub async fn replay_locally(
     recorder: Option<&Recorder>,
 ) -> Result<u8, Error> {
     let source = crate::open(&args.source, None).await?;
-    if local.system() == System::Onceover && local.server_ids() == source.server_ids() {
-        let message =
-            "The job is already on the local broker. Omit --local, or pass another broker's port with --local-port.";
-        return Err(Error::new(ErrorKind::InvalidInput, message));
-    }
     if local.system() != System::Onceover {
         let message =
             format!("{} is not an Onceover broker. Pass the local broker's port with --local-port.", local.title());
@@ -288,6 +283,11 @@ pub async fn replay_locally(
     };
     let job = Job { queue: saved::local_queue(&copy.job.queue), ..copy.job.clone() };
     let backend = local.backend(saved::system_of(&job.queue)).await?;
+    if saved::is_local_source(&source.server_ids(), &local.server_ids(), &backend) {
+        let message =
+            "The job is already on the local broker. Omit --local, or pass another broker's port with --local-port.";
+        return Err(Error::new(ErrorKind::InvalidInput, message));
+    }
     let backend = recorder.map(|recorder| recorder.writable(&backend)).unwrap_or(backend);
     let LocalReplay { plan, summary, warnings } = LocalReplay::plan(&backend, copy).await?;
     note(format!("Job {} from {} to {}", visible(&job.id), source.title(), local.title()));

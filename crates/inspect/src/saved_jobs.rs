@@ -80,8 +80,11 @@ impl Inspector {
             // A reset leaves nothing of an ephemeral broker's jobs.
             return Ok(ServerKey { address: broker.data_id(), database: 0, ids: vec![broker.data_id()] });
         }
-        let ids = read_core(broker, |core| broker_ids(&core.server_id(), core.location_id().as_deref())).await?;
-        Ok(ServerKey { address: self.logged_server().address, database: 0, ids })
+        Ok(ServerKey { address: self.logged_server().address, database: 0, ids: self.broker_ids().await? })
+    }
+
+    async fn broker_ids(&self) -> Result<Vec<String>, ApiError> {
+        read_core(self.broker()?, |core| broker_ids(&core.server_id(), core.location_id().as_deref())).await
     }
 
     /// Erases the local broker's copies with its add log. If that fails, the result still says that the log was cleared.
@@ -320,6 +323,9 @@ impl<'a> SavedSource<'a> {
         };
         let system = saved::system_of(&saved::local_queue(&copy.job.queue));
         let local = self.inspector.local_backend(system).await?;
+        if saved::is_local_source(&connection.backend.server_ids(), &self.inspector.broker_ids().await?, &local) {
+            return Err(error(ApiErrorCode::Refused, "The job is already on the local broker."));
+        }
         let job = copy.job.id.clone();
         let LocalReplay { plan, mut summary, warnings } = LocalReplay::plan(&local, copy).await?;
         if let BrokerStatus::Listening { addr } = self.inspector.broker()?.status() {

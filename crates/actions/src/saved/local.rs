@@ -3,8 +3,8 @@
 use crate::adds::{Warnings, repeat_warning};
 use onceover_backend::saved::JobCopy;
 use onceover_backend::{
-    AddEdits, AddJob, Backend, BoxFuture, Error, ErrorKind, Guarded, Plan, QueueIdentity, QueueName, QueueSystem,
-    Result,
+    AddEdits, AddJob, Backend, BoxFuture, Error, ErrorKind, Guarded, JobState, Plan, QueueIdentity, QueueName,
+    QueueSystem, Result, System,
 };
 use onceover_engine::model::key::DecisionCode;
 use onceover_views::text::decision::predicted_sentences;
@@ -12,12 +12,21 @@ use onceover_views::text::words::code;
 use serde_json::Value;
 
 const REAL_DATA: &str = "A local worker will act on real data, and may send real messages or payments. The payload is stored in the local broker.";
+const QUEUE_OF_BULL: &str = "The job comes from BullMQ, but the local broker's queue with that name uses Bull. Obliterate the local queue first.";
+const QUEUE_OF_BULLMQ: &str = "The job comes from Bull, but the local broker's queue with that name uses BullMQ, so some options will have no \
+    effect. To run the job with Bull, obliterate the local queue first.";
+const EVICTS_FAILED_JOBS: &str = "The job has a count or age in `removeOnFail`. If it fails, the worker can delete other failed jobs of the local queue.";
 
 /// Returns the local broker's queue with the same name, library and prefix. Redis clients use database 0 by default.
 pub fn local_queue(queue: &QueueName) -> QueueName {
     let queue = if queue.prefix.is_some() { queue.clone() } else { QueueIdentity::parse(&queue.name).name };
     let system = if queue.prefix.is_some() { QueueSystem::BullMq { database: 0 } } else { QueueSystem::Bunqueue };
     QueueName { prefix: None, name: system.local_id(queue.id()).into_owned() }
+}
+
+/// Returns whether a job's `source` is the local broker itself. The broker's Redis side, which `local` may be, has IDs of its own.
+pub fn is_local_source(source: &[String], broker_ids: &[String], local: &Guarded) -> bool {
+    source == broker_ids || (!source.is_empty() && source == local.server_ids())
 }
 
 /// Removes the options of newer bunqueue servers that the local broker would reject, misread or ignore, and describes each.
@@ -56,6 +65,30 @@ fn drop_unsupported_options(copy: &mut JobCopy) -> Vec<String> {
     dropped
 }
 
+/// Returns the warnings about a BullMQ or Bull queue that the local broker already has.
+async fn check_queue(local: &Guarded, copy: &JobCopy) -> Result<Vec<&'static str>> {
+    let mut warnings = Vec::new();
+    if !local.system().is_on_redis() {
+        return Ok(warnings);
+    }
+    let name = &copy.job.queue.name;
+    let queue = match local.queue(name).await {
+        Err(error) if error.kind == ErrorKind::InvalidInput => return Ok(warnings),
+        queue => queue?,
+    };
+    match (copy.is_bullmq, local.policy(name).await?.system) {
+        (true, System::Bull) => return Err(Error::new(ErrorKind::InvalidInput, QUEUE_OF_BULL)),
+        (false, System::BullMq) => warnings.push(QUEUE_OF_BULLMQ),
+        _ => {}
+    }
+    let options: Value = copy.options.parse().unwrap_or_default();
+    let limit = &options["removeOnFail"];
+    if (limit.is_object() || limit.as_f64() > Some(0.0)) && queue.count(JobState::Failed) > 0 {
+        warnings.push(EVICTS_FAILED_JOBS);
+    }
+    Ok(warnings)
+}
+
 pub struct LocalReplay {
     pub plan: Plan<AddJob>,
     pub summary: String,
@@ -71,14 +104,17 @@ impl LocalReplay {
             copy.is_deferred_add = false;
             copy.job.runs_at = None;
             copy.job.added_at = None;
+            let queue_warnings = check_queue(local, &copy).await?;
             let request = local.request_of_copy(&copy, local.now().await?)?;
             let plan = local.plan_request(&request, &AddEdits::default()).await?;
             // Sending it would only make the ID look stuck.
             if plan.prediction.decision == DecisionCode::ExistingJobId {
+                // bunqueue's job IDs span queues.
+                let queue = plan.prediction.held.as_ref().map_or(&copy.job.queue, |held| &held.queue);
                 let message = format!(
                     "The local broker already has job {} in {}. To run it again, retry or remove it there.",
                     code(&copy.job.id),
-                    code(&copy.job.queue.name)
+                    code(&queue.name)
                 );
                 return Err(Error::new(ErrorKind::Forbidden, message));
             }
@@ -98,6 +134,7 @@ impl LocalReplay {
                     dropped.join(", ")
                 ));
             }
+            warnings.extend(queue_warnings.into_iter().map(str::to_owned));
             warnings.extend(repeat_warning(&request).map(str::to_owned));
             warnings.extend(Warnings::read(local, &plan, true).await?.all());
             Ok(LocalReplay { plan, summary, warnings })

@@ -13,7 +13,7 @@ pub mod text;
 
 pub use bring_back::BringBack;
 pub use erase::Erasure;
-pub use local::{LocalReplay, local_queue};
+pub use local::{LocalReplay, is_local_source, local_queue};
 pub use missing::{explain_missing, queues_with_copies, suggest_other_address};
 pub use progress::Progress;
 pub use send::failover_since_preview;

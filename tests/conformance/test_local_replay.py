@@ -1,0 +1,71 @@
+"""A replay on the local broker says how it affects the work that is already there."""
+from types import SimpleNamespace
+
+import pytest
+
+from attach.servers import Program
+from conformance.session import Refused, Session
+from conformance.test_saved_jobs import in_queue, on, rows, run
+from kit.assertions import contains
+
+pytestmark = pytest.mark.usefixtures("shared_files")
+
+
+@pytest.fixture
+def node(broker):
+    """A program that uses the local broker."""
+    with Program(SimpleNamespace(url=f"redis://127.0.0.1:{broker.port}")) as program:
+        yield program
+
+
+def replay(t, job, code=0):
+    return " ".join(run(*in_queue(t, "replay", job, "--local", "--local-port", t.host.port, "--yes"), code=code).stderr.split())
+
+
+@on("bullmq")
+def test_a_warning_comes_before_a_failure_that_deletes_local_jobs(t, node):
+    def fail_locally():
+        job = node.ask("take", "bullmq6", "bull", "q")
+        node.ask("fail", "bullmq6", "bull", "q", id=job)
+
+    for limit in (1, False, True, 5, {"count": 1}):
+        before = {row["id"] for row in rows("jobs", "--port", t.host.port)}
+        is_warned = "can delete other failed jobs" in replay(t, t.server.add("q", removeOnFail=limit))
+        fail_locally()
+        has_deleted = bool(before - {row["id"] for row in rows("jobs", "--port", t.host.port)})
+        # The count of 5 has not been reached yet.
+        assert is_warned == (has_deleted or limit == 5), limit
+
+
+@on("bullmq", "bull")
+def test_a_local_queue_of_the_other_library_is_named(t, node):
+    is_bull = t.server.package == "bull4"
+    job = t.server.add("q")
+    node.ask("send", "bullmq6" if is_bull else "bull4", "bull", "q", data={})
+    contains(replay(t, job, code=0 if is_bull else 1), "The job comes from", "bliterate the local queue")
+    assert t.host.rpc({"type": "obliterateQueue", "queue": "q@bullmq"})["ok"]
+    # The second replay finds the queue that the first has created.
+    assert "comes from" not in replay(t, job) + replay(t, job)
+
+
+def test_a_job_is_not_sent_to_its_own_broker(broker):
+    for queue, scheme in (("q@bullmq", "redis"), ("q@bullmq", "bunqueue"), ("q@bunqueue", "bunqueue")):
+        [added] = rows("add", "--port", broker.port, queue, "--data", "{}", "--yes")
+        source = (f"{scheme}://127.0.0.1:{broker.port}", "--queue", "q" if scheme == "redis" else queue, added["job"])
+        contains(run("replay", *source, "--local", "--local-port", broker.port, "--yes", code=1).stderr, "already on the local broker")
+    assert len(rows("jobs", "--port", broker.port)) == 3
+
+
+@pytest.mark.parametrize(("queue", "scheme"), [("q@bullmq", "redis"), ("q@bunqueue", "bunqueue")])
+def test_the_ui_does_not_send_a_job_to_its_own_broker(broker, queue, scheme):
+    [added] = rows("add", "--port", broker.port, queue, "--data", "{}", "--yes")
+    ui = Session(broker, SimpleNamespace(address=lambda port: f"{scheme}://127.0.0.1:{port}"), broker, "q")
+    ui.connect()
+    with pytest.raises(Refused, match="already on the local broker"):
+        ui.rpc("replayLocallyPreview", id=ui.id(added["job"]))
+
+
+@on("bunqueue")
+def test_a_taken_id_names_the_queue_that_has_it(t):
+    run("add", "--port", t.host.port, "other", "--job-id", "x", "--data", "{}", "--yes")
+    contains(replay(t, t.server.add("q", jobId="x"), code=1), "already has job `x` in `other`")
