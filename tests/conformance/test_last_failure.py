@@ -105,6 +105,33 @@ def test_a_cleanup_counts_the_age_from_the_failure(t):
     assert (cleanup.confirm()[0], t.server.state("q", job)) == (0, None)
 
 
+@pytest.mark.parametrize("t", ["sqlite", "postgres"], indirect=True)
+def test_a_cleanup_reads_more_dead_letters_than_a_list(t):
+    jobs = [t.server.add("q", {"text": "x" * 900_000}, timestamp=hours_ago(3) + number) for number in range(24)]
+    for job in jobs:
+        t.server.wire.call("Discard", id=job)
+    until("all jobs have failed", lambda: t.server.wire.call("GetJobCounts", queue="q")["counts"]["failed"] == len(jobs))
+    assert [result["removed"] for result in t.cli("clean", "--state", "failed", "--older-than", "1h", "--yes")] == [0]
+
+
+@pytest.mark.parametrize("t", ["sqlite", "postgres"], indirect=True)
+def test_a_retry_warns_about_a_removed_child_that_the_error_does_not_name(t):
+    child = {"data": {"__parentId": "parent", "__parentQueue": "q"}, "parentId": "parent", "maxAttempts": 1, "failParentOnFailure": True}
+    parent = {"data": {"__childrenIds": ["a", "b"]}, "dependsOn": ["a", "b"], "childrenIds": ["a", "b"]}
+    t.server._call("PUSHF", jobs=[{"id": job, "queue": "q", "input": parent if job == "parent" else child} for job in ("a", "b", "parent")])
+    first = t.server.take("q")
+    second = t.server.take("q")
+    t.server.fail("q", first)
+    until("the parent has failed", lambda: "parent" in failures(t))
+    t.server.fail("q", second)
+    t.cli("remove", second, "--yes")
+    t.cli("retry", first, "--yes")
+    t.server.complete("q", t.server.take("q"))
+    retry = ask(t, "retry", "parent")
+    contains(retry.preview, "without that child's result")
+    assert (retry.confirm()[0], t.server.take("q")) == (0, "parent")
+
+
 @pytest.mark.parametrize("t", ["sqlite"], indirect=True)
 def test_unreadable_dead_letters_block_nothing(t):
     [job] = discard_many(t, 1)

@@ -4,7 +4,7 @@
 use crate::bunqueue::numbers;
 use crate::job_list::PAGE_ROWS_MAX;
 use crate::page_size::size_of_value;
-use crate::{Client, parse};
+use crate::{Client, ServerKind, parse};
 use onceover_backend::budget::{PageSize, time_limit};
 use onceover_backend::{Error, ErrorKind};
 use serde_json::{Value, json};
@@ -15,8 +15,9 @@ use std::time::{Duration, Instant};
 /// The field of a completed record that has the time of the failure.
 pub const FAILED_AT: &str = "onceoverFailedAt";
 
-/// What one search may read besides the entries that it needs.
-const SEARCH_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// What the searches that share a cache may read besides the entries that they need. This is enough for bunqueue's default limit of 10,000
+/// entries, if their payloads are small.
+const SEARCH_BYTES_MAX: usize = 32 * 1024 * 1024;
 const SEARCH_TIME: Duration = Duration::from_secs(5);
 /// How long after a job's last recorded step a search looks for its failure, in turn: 1m, 30m, 1d, and without a limit.
 const REACHES_MS: [i64; 4] = [60_000, 1_800_000, 86_400_000, i64::MAX];
@@ -38,7 +39,10 @@ struct Failures {
     read: Vec<Range<i64>>,
     newest_at: i64,
     size: PageSize,
+    /// The size of `by_job`.
     bytes: usize,
+    /// How much more may be read.
+    bytes_left: usize,
     created_at: Instant,
 }
 
@@ -58,7 +62,6 @@ struct Search<'a> {
     queue: &'a str,
     wanted: &'a [Wanted],
     failures: &'a mut Failures,
-    bytes_left: usize,
     deadline: Instant,
 }
 
@@ -67,32 +70,44 @@ pub fn has_last_failure(record: &Value) -> bool {
     parse::last_state(record) == "failed" && !parse::is_timeline_full(record)
 }
 
-/// Completes the records in a response to `GetJobs`.
-pub async fn complete_page(client: &Client, response: &mut Value) -> Result<(), Error> {
-    let records = response.get_mut("jobs").and_then(Value::as_array_mut);
-    complete(client, records.into_iter().flatten().collect()).await
-}
-
 /// Sets `failedReason` and [`FAILED_AT`] in the records that lack their last failure. Fails only if the server is unreachable, because a
 /// missing error must not hide a job or prevent its copy.
-pub async fn complete(client: &Client, mut records: Vec<&mut Value>) -> Result<(), Error> {
+pub async fn complete(client: &Client, records: Vec<&mut Value>) -> Result<(), Error> {
+    complete_records(client, records, false).await.map(drop)
+}
+
+/// Completes the records in a response to `GetJobs`. A change selects jobs by their errors and times, so with `is_for_change`, the search
+/// has no overall limit. Returns `false` if that search has paused, and the next call continues it.
+pub async fn complete_page(client: &Client, response: &mut Value, is_for_change: bool) -> Result<bool, Error> {
+    let records = response.get_mut("jobs").and_then(Value::as_array_mut);
+    complete_records(client, records.into_iter().flatten().collect(), is_for_change).await
+}
+
+async fn complete_records(client: &Client, mut records: Vec<&mut Value>, is_unlimited: bool) -> Result<bool, Error> {
     records.retain(|record| record["state"] == "failed" && !has_last_failure(record));
+    let mut is_finished = true;
     for same_queue in records.chunk_by_mut(|a, b| a["queue"] == b["queue"]) {
         let Some(queue) = parse::string(&same_queue[0]["queue"]) else { continue };
-        let wanted: Vec<Wanted> = same_queue.iter().map(|record| Wanted::new(record)).collect();
-        let record_bytes: usize = same_queue.iter().map(|record| size_of_value(record)).sum();
         let mut failures = client.links.dead_letters.lock().take(&queue);
-        let mut search = Search {
-            client,
-            queue: &queue,
-            wanted: &wanted,
-            failures: &mut failures,
-            // A response has each job twice.
-            bytes_left: SEARCH_BYTES_MAX + 2 * record_bytes,
-            deadline: Instant::now() + time_limit(SEARCH_TIME),
-        };
+        if is_unlimited {
+            failures.bytes_left = SEARCH_BYTES_MAX;
+        }
+        let wanted: Vec<Wanted> = same_queue.iter().map(|record| Wanted::new(record)).collect();
+        for (record, wanted) in same_queue.iter().zip(&wanted) {
+            if failures.find(wanted).is_none() {
+                // A response has each job twice.
+                failures.bytes_left += 2 * size_of_value(record);
+            }
+        }
+        let periods_read = failures.read.len();
+        let deadline = Instant::now() + time_limit(SEARCH_TIME);
+        let mut search = Search { client, queue: &queue, wanted: &wanted, failures: &mut failures, deadline };
         match search.run().await {
             Err(error) if error.kind == ErrorKind::Unreachable => return Err(error),
+            Ok(()) if is_unlimited && search.is_cut_short() && search.failures.read.len() > periods_read => {
+                is_finished = false;
+                failures.created_at = Instant::now();
+            }
             _ => {}
         }
         for (record, wanted) in same_queue.iter_mut().zip(&wanted) {
@@ -102,9 +117,9 @@ pub async fn complete(client: &Client, mut records: Vec<&mut Value>) -> Result<(
                 record["failedReason"] = error.as_str().into();
             }
         }
-        client.links.dead_letters.lock().store(queue, failures);
+        is_finished |= !client.links.dead_letters.lock().store(queue, failures);
     }
-    Ok(())
+    Ok(is_finished)
 }
 
 fn job_key(record: &Value) -> JobKey {
@@ -127,18 +142,30 @@ impl DeadLetters {
         self.0.remove(queue).unwrap_or_else(Failures::new)
     }
 
-    fn store(&mut self, queue: String, failures: Failures) {
-        self.0.insert(queue, failures);
-        if self.0.values().map(|failures| failures.bytes).sum::<usize>() > CACHE_BYTES_MAX {
+    /// Returns `false` if the failures are too large to keep.
+    fn store(&mut self, queue: String, failures: Failures) -> bool {
+        if failures.bytes > CACHE_BYTES_MAX {
+            return false;
+        }
+        if failures.bytes + self.0.values().map(|other| other.bytes).sum::<usize>() > CACHE_BYTES_MAX {
             self.0.clear();
         }
+        self.0.insert(queue, failures);
+        true
     }
 }
 
 impl Failures {
     fn new() -> Failures {
-        let size = PageSize::new(PAGE_ROWS_MAX / 2);
-        Failures { by_job: HashMap::new(), read: Vec::new(), newest_at: 0, size, bytes: 0, created_at: Instant::now() }
+        Failures {
+            by_job: HashMap::new(),
+            read: Vec::new(),
+            newest_at: 0,
+            size: PageSize::new(PAGE_ROWS_MAX / 2),
+            bytes: 0,
+            bytes_left: SEARCH_BYTES_MAX,
+            created_at: Instant::now(),
+        }
     }
 
     fn find(&self, wanted: &Wanted) -> Option<&Failure> {
@@ -188,19 +215,24 @@ impl Search<'_> {
         self.wanted.iter().filter(|wanted| self.failures.find(wanted).is_none())
     }
 
-    /// Pages by time, so that the removal of an entry does not hide another.
+    fn may_read(&self) -> bool {
+        self.failures.bytes_left > 0 && Instant::now() < self.deadline
+    }
+
+    fn is_cut_short(&self) -> bool {
+        !self.may_read() && self.missing().next().is_some()
+    }
+
+    /// Pages by time, so that the removal of an entry does not hide another. Only entries with the same time need an offset.
     async fn read_until(&mut self, end: i64) -> Result<(), Error> {
-        let mut previous = 0..0;
-        let mut offset = 0;
-        while self.bytes_left > 0
-            && Instant::now() < self.deadline
+        // The times of the gap's entries that have been read, in the server's order.
+        let mut times: Vec<i64> = Vec::new();
+        while self.may_read()
             && let Some(start) = self.missing().map(|wanted| wanted.since).min()
             && let Some(gap) = self.failures.first_gap(start..end)
         {
-            if gap != previous {
-                offset = 0;
-            }
-            let (times, is_full) = self.read_page(&gap, offset).await?;
+            times.retain(|at| gap.contains(at));
+            let is_full = self.read_page(&gap, &mut times).await?;
             let first = times.first().copied().unwrap_or(gap.start);
             let last = times.last().copied().unwrap_or(gap.start);
             // Later entries can still arrive.
@@ -211,31 +243,32 @@ impl Search<'_> {
                     break;
                 }
             } else if first < last {
-                self.failures.mark_read(gap.start..last.min(settled));
+                self.failures.mark_read(gap.start..last);
             } else if first > last {
-                self.failures.mark_read(gap.start.max(last + 1)..settled);
+                self.failures.mark_read(last + 1..settled);
             }
-            offset += times.len();
-            previous = gap;
         }
         Ok(())
     }
 
-    /// Returns the times of the entries, and whether more may follow.
-    async fn read_page(&mut self, period: &Range<i64>, offset: usize) -> Result<(Vec<i64>, bool), Error> {
-        // Some servers exclude both bounds. Old versions ignore the filter, and return no entries.
+    /// Reads the entries that follow those in `times`, and appends their times. Returns whether more may follow.
+    async fn read_page(&mut self, period: &Range<i64>, times: &mut Vec<i64>) -> Result<bool, Error> {
+        // bunqueue excludes both bounds on PostgreSQL, and includes them otherwise.
+        let margin = if self.client.kind() == ServerKind::Bunqueue { 0.5 } else { 0.0 };
+        let offset = times.len();
+        // Old versions ignore the filter, and return no entries.
         let request = |limit: u64| {
-            let mut filter = json!({ "newerThan": (period.start - 1).max(0), "offset": offset, "limit": limit });
+            let mut filter = json!({ "newerThan": period.start as f64 - margin, "offset": offset, "limit": limit });
             if period.end < i64::MAX {
-                filter["olderThan"] = period.end.into();
+                filter["olderThan"] = ((period.end - 1) as f64 + margin).into();
             }
             json!({ "cmd": "Dlq", "queue": self.queue, "count": limit, "filter": filter })
         };
         let page = self.client.connection().query_page(&mut self.failures.size, request).await?;
-        self.bytes_left = self.bytes_left.saturating_sub(size_of_value(&page.response));
-        let entries = page.response["entries"].as_array().map_or(&[][..], Vec::as_slice);
-        let times: Vec<i64> = entries.iter().filter_map(|entry| self.failures.insert(entry)).collect();
-        let is_full = times.len() as u64 >= page.limit;
-        Ok((times, is_full))
+        self.failures.bytes_left = self.failures.bytes_left.saturating_sub(size_of_value(&page.response));
+        for entry in page.response["entries"].as_array().into_iter().flatten() {
+            times.extend(self.failures.insert(entry).filter(|at| period.contains(at)));
+        }
+        Ok((times.len() - offset) as u64 >= page.limit)
     }
 }

@@ -36,6 +36,7 @@ pub struct JobList {
     /// Pages of one job save downloads of large jobs, but cannot overlap.
     page_rows_min: u64,
     uses_cache: bool,
+    is_for_change: bool,
     with_options: bool,
     /// Whether the cache has been checked for this list.
     has_started: bool,
@@ -72,6 +73,7 @@ impl JobList {
             size: PageSize::new(PAGE_ROWS_MAX),
             page_rows_min: 1,
             uses_cache,
+            is_for_change: false,
             with_options: false,
             has_started: false,
             cached: Cached::default(),
@@ -84,7 +86,7 @@ impl JobList {
 
     /// Starts a list that a change relies on. It downloads every job, and checks for gaps even between large jobs.
     pub fn for_change(client: Client, queue: String, state: JobState) -> JobList {
-        JobList { page_rows_min: 2, ..JobList::new(client, queue, state, false) }
+        JobList { page_rows_min: 2, is_for_change: true, ..JobList::new(client, queue, state, false) }
     }
 
     /// Chooses the end to start from. Both servers sort a list by the time of the add.
@@ -129,7 +131,7 @@ impl JobList {
         Ok(())
     }
 
-    /// Returns the next rows. After an error, the next call continues at the same position.
+    /// Returns the next rows, which can be none before the end. After an error, the next call continues at the same position.
     pub async fn next(&mut self) -> Result<Vec<Row>, Error> {
         if self.uses_cache && !self.has_started {
             self.load_cache().await?;
@@ -191,7 +193,7 @@ impl JobList {
         if self.cursor.position() + last >= self.cached.unchanged_rows {
             let request = page_request(&self.id, (self.cursor.position() + last) as u64, 1);
             let mut response = self.client.connection.query(request).await?;
-            dead_letters::complete_page(&self.client, &mut response).await?;
+            dead_letters::complete_page(&self.client, &mut response, false).await?;
             let found = parse::listed_jobs(&response, Row::new)?.pop().flatten();
             let Some(found) = found.filter(|found| found.job.id == self.cached.run[last].job.id) else {
                 self.cached.is_behind = true;
@@ -213,7 +215,9 @@ impl JobList {
             page_request(&self.id, self.cursor.offset(limit as usize) as u64, limit)
         };
         let mut page = self.client.connection.query_page(&mut self.size, request).await?;
-        dead_letters::complete_page(&self.client, &mut page.response).await?;
+        if !dead_letters::complete_page(&self.client, &mut page.response, self.is_for_change).await? {
+            return Ok(Vec::new());
+        }
         let counted = self.doubtful_count().await?;
         let listed = parse::listed_jobs(&page.response, |record| {
             let mut row = Row::new(record)?;

@@ -42,8 +42,7 @@ pub async fn check(client: &Client, job: &Job, links: &mut JobLinks) -> Result<(
         links.failed_children.push((job.queue.name.clone(), (*child).clone()));
     } else if job.started_at.is_some() {
         links.consequences.extend(check_removed(client, job, &removed).await?);
-    } else if job.state == JobState::Failed && job.error.is_none() && !has_other_cause {
-        // A child's error is only in the parent's dead letter entry, which may not have been found.
+    } else if job.state == JobState::Failed && !has_other_cause && may_have_lost_child(client, job) {
         links.consequences.push(Consequence::MayRunWithoutChild);
     }
     Ok(())
@@ -83,6 +82,12 @@ async fn remembered_dependencies(client: &Client, job: &Job) -> Result<Vec<Strin
     let values = Raw::parse_response(&body).ok().and_then(|response| field(field(response, "data")?, "values"));
     let Some(Packed::Map(values)) = values.map(Raw::value) else { return Ok(Vec::new()) };
     Ok(values.iter().map(|(name, _)| String::from_utf8_lossy(&name).into_owned()).collect())
+}
+
+/// A parent's error names only the first child that failed, and may be unknown. An Onceover broker keeps the results of removed children.
+fn may_have_lost_child(client: &Client, parent: &Job) -> bool {
+    let Some(error) = &parent.error else { return true };
+    client.kind() == ServerKind::Bunqueue && error.known_text().starts_with("Child job ")
 }
 
 /// A removed child may have completed or failed. Only the error that bunqueue's protocol gives the parent tells which.

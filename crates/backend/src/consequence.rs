@@ -30,7 +30,7 @@ pub enum Consequence {
     DeletesResult { parent: String },
     /// A cleanup makes bunqueue on PostgreSQL forget that a dependency has completed.
     #[strum(
-        to_string = "Failed job `{dependent}` depends on the job, and would wait forever after a later retry. To avoid that, retry it before you clean."
+        to_string = "Failed job `{dependent}` depends on the job, and after a later retry would wait forever, or run without its result. To avoid that, retry it before you clean."
     )]
     BlocksRetry { dependent: String },
     /// The search for such failed jobs was incomplete. `reason` is a complete sentence.
@@ -72,7 +72,7 @@ pub enum Consequence {
         to_string = "A child of the job has failed, so the job would run without that child's result. Retry the child first, if it still exists."
     )]
     RunsWithoutChild,
-    /// The server does not say why the job failed, and a removed child is the likely cause.
+    /// The server does not say whether a removed child had completed.
     #[strum(
         to_string = "The job failed before it started, and a child no longer exists, so the job may run without that child's result."
     )]
@@ -87,7 +87,7 @@ pub enum Consequence {
     LacksResult,
     /// bunqueue on PostgreSQL checks a retried job's dependencies again.
     #[strum(
-        to_string = "A child or dependency of the job no longer exists, so the job may wait for it forever. To run the job, add a new one with its payload."
+        to_string = "A child or dependency of the job no longer exists, so the job may wait for it forever, or run without its result. If it keeps waiting, remove it and add a new job with its payload."
     )]
     MayWaitForever,
     /// A retry of a completed child takes its result away from an unfinished parent.
