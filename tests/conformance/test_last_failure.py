@@ -88,7 +88,10 @@ def test_lists_drawers_and_copies_agree_with_the_dead_letters(t):
 def test_an_open_drawer_shows_the_failure_after_a_retry(t):
     job = fail_repeatedly(t)
     t.connect()
-    assert t.rpc("job", id=t.id(job))["row"]["error"] == "attempt 11"
+    drawer = t.rpc("job", id=t.id(job))
+    assert drawer["row"]["error"] == "attempt 11"
+    # The drawer must not present the last run as the only one.
+    assert "not recorded" in drawer["life"][0]["text"]
     t.server.wire.call("RetryDlq", queue="q", jobId=job)
     fail_attempts(t, job, 12, "retry")
     t.wait("the drawer has the new error", lambda: t.rpc("job", id=t.id(job))["row"]["error"] == "retry 11")

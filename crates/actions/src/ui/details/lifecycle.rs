@@ -91,7 +91,10 @@ fn last_run(detail: &BackendJob) -> Option<Run> {
 
 fn has_earlier_attempts(detail: &BackendJob) -> bool {
     let job = &detail.job;
-    let errors = if detail.errors.iter().all(Content::is_loaded) {
+    let errors = if job.counts_only_failures {
+        // bunqueue's protocol has only the last stack trace.
+        job.attempts.unwrap_or(0)
+    } else if detail.errors.iter().all(Content::is_loaded) {
         detail.errors.len() as u64
     } else {
         job.attempts.map_or(0, |attempts| attempts.saturating_sub(u64::from(job.state == JobState::Completed)))
