@@ -18,19 +18,35 @@ def node(broker):
         yield program
 
 
-def replay(t, job, code=0):
-    return " ".join(run(*in_queue(t, "replay", job, "--local", "--local-port", t.host.port, "--yes"), code=code).stderr.split())
+@pytest.fixture(params=["cli", "ui"])
+def replay(request, t):
+    """A function that replays a job locally, and returns the preview, or the error if one is expected."""
+    def with_cli(job, is_refused=False):
+        return " ".join(run(*in_queue(t, "replay", job, "--local", "--local-port", t.host.port, "--yes"), code=int(is_refused)).stderr.split())
+
+    def with_ui(job, is_refused=False):
+        if not t.at:
+            t.connect()
+        if is_refused:
+            with pytest.raises(Refused) as refused:
+                t.rpc("replayLocallyPreview", id=t.id(job))
+            return refused.value.message
+        preview = t.rpc("replayLocallyPreview", id=t.id(job))
+        t.change("replayLocally", id=t.id(job), plan=preview["plan"])
+        return preview["warning"]
+
+    return with_cli if request.param == "cli" else with_ui
 
 
 @on("bullmq")
-def test_a_warning_comes_before_a_failure_that_deletes_local_jobs(t, node):
+def test_a_warning_comes_before_a_failure_that_deletes_local_jobs(t, node, replay):
     def fail_locally():
         job = node.ask("take", "bullmq6", "bull", "q")
         node.ask("fail", "bullmq6", "bull", "q", id=job)
 
     for limit in (1, False, True, 5, {"count": 1}):
         before = {row["id"] for row in rows("jobs", "--port", t.host.port)}
-        is_warned = "can delete other failed jobs" in replay(t, t.server.add("q", removeOnFail=limit))
+        is_warned = "can delete other failed jobs" in replay(t.server.add("q", removeOnFail=limit))
         fail_locally()
         has_deleted = bool(before - {row["id"] for row in rows("jobs", "--port", t.host.port)})
         # The count of 5 has not been reached yet.
@@ -38,14 +54,14 @@ def test_a_warning_comes_before_a_failure_that_deletes_local_jobs(t, node):
 
 
 @on("bullmq", "bull")
-def test_a_local_queue_of_the_other_library_is_named(t, node):
+def test_a_local_queue_of_the_other_library_is_named(t, node, replay):
     is_bull = t.server.package == "bull4"
     job = t.server.add("q")
     node.ask("send", "bullmq6" if is_bull else "bull4", "bull", "q", data={})
-    contains(replay(t, job, code=0 if is_bull else 1), "The job comes from", "bliterate the local queue")
+    contains(replay(job, is_refused=not is_bull), "The job comes from", "bliterate the local queue")
     assert t.host.rpc({"type": "obliterateQueue", "queue": "q@bullmq"})["ok"]
     # The second replay finds the queue that the first has created.
-    assert "comes from" not in replay(t, job) + replay(t, job)
+    assert "comes from" not in replay(job) + replay(job)
 
 
 def test_a_job_is_not_sent_to_its_own_broker(broker):
@@ -66,6 +82,6 @@ def test_the_ui_does_not_send_a_job_to_its_own_broker(broker, queue, scheme):
 
 
 @on("bunqueue")
-def test_a_taken_id_names_the_queue_that_has_it(t):
+def test_a_taken_id_names_the_queue_that_has_it(t, replay):
     run("add", "--port", t.host.port, "other", "--job-id", "x", "--data", "{}", "--yes")
-    contains(replay(t, t.server.add("q", jobId="x"), code=1), "already has job `x` in `other`")
+    contains(replay(t.server.add("q", jobId="x"), is_refused=True), "already has job `x` in `other`")

@@ -335,7 +335,12 @@ impl<'a> SavedSource<'a> {
             );
         }
         let plan = self.inspector.saved.local_plans.insert(Subject::job(Action::Replay, id), 1, (system, job, plan));
-        Ok(ChangePreview { text: summary, warning: joined(warnings), plan: Some(plan), ..ChangePreview::default() })
+        Ok(ChangePreview {
+            text: summary,
+            warning: Some(warnings.join("\n")),
+            plan: Some(plan),
+            ..ChangePreview::default()
+        })
     }
 
     async fn replay_locally(self, id: &str, plan: Option<&str>) -> Outcome {

@@ -71,7 +71,7 @@ async fn check_queue(local: &Guarded, copy: &JobCopy) -> Result<Vec<&'static str
     if !local.system().is_on_redis() {
         return Ok(warnings);
     }
-    let name = &copy.job.queue.name;
+    let name = &local.queue_of_copy(&copy.job.queue).to_string();
     let queue = match local.queue(name).await {
         Err(error) if error.kind == ErrorKind::InvalidInput => return Ok(warnings),
         queue => queue?,
@@ -108,7 +108,7 @@ impl LocalReplay {
             let request = local.request_of_copy(&copy, local.now().await?)?;
             let plan = local.plan_request(&request, &AddEdits::default()).await?;
             // Sending it would only make the ID look stuck.
-            if plan.prediction.decision == DecisionCode::ExistingJobId {
+            if matches!(plan.prediction.decision, DecisionCode::ExistingJobId | DecisionCode::ExistingElsewhere) {
                 // bunqueue's job IDs span queues.
                 let queue = plan.prediction.held.as_ref().map_or(&copy.job.queue, |held| &held.queue);
                 let message = format!(
