@@ -103,8 +103,8 @@ def test_a_cleanup_counts_the_age_from_the_failure(t):
     until("the job has failed", lambda: failures(t))
     t.cli("clean", "--state", "failed", "--older-than", "1h", "--yes")
     assert t.server.state("q", job) == "failed"
+    assert "Not all jobs" not in ask(t, "clean", "--state", "failed", "--older-than", "1h").preview
     cleanup = ask(t, "clean", "--state", "failed")
-    assert "Cannot tell" not in cleanup.preview
     assert (cleanup.confirm()[0], t.server.state("q", job)) == (0, None)
 
 
@@ -136,15 +136,18 @@ def test_a_retry_warns_about_a_removed_child_that_the_error_does_not_name(t):
 
 
 @pytest.mark.parametrize("t", ["sqlite"], indirect=True)
-def test_unreadable_dead_letters_block_nothing(t):
-    [job] = discard_many(t, 1)
+def test_without_dead_letters_only_a_cleanup_of_any_age_removes_the_job(t):
+    [job] = discard_many(t, 1, timestamp=hours_ago(3))
     with Relay(t.server.port, lambda command, forward: {"ok": False, "error": "denied"} if command["cmd"] == "Dlq" else forward(command)) as relay:
         t.address = t.server.address(port=relay.port)
         assert reported(t.cli("jobs", "--state", "failed")) == {job: (None, None)}
         t.connect()
         assert t.rpc("job", id=t.id(job))["life"] == []
+        contains(run(*in_queue(t, "clean", "--state", "failed", "--older-than", "1h", "--yes")).stderr, "Not all jobs could be checked")
+        previews = [t.rpc("cleanPreview", queue="q", state="failed", olderThanMs=age) for age in (HOUR, 0)]
+        assert [(preview["matching"], bool(preview.get("warning"))) for preview in previews] == [(0, True), (1, False)]
+        assert t.server.state("q", job) == "failed"
         cleanup = ask(t, "clean", "--state", "failed")
-        contains(cleanup.preview, "Cannot tell when the job failed")
         assert (cleanup.confirm()[0], list(reported(copies(t.address)))) == (0, [job])
 
 

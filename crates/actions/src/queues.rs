@@ -43,7 +43,7 @@ pub async fn cleanup(
     limit: Option<u64>,
 ) -> Result<Cleanup, Error> {
     let until = backend.now().await?.saturating_sub_unsigned(age_ms);
-    let cleanup = Cleanup { state, until, limit: limit.unwrap_or(u64::MAX) };
+    let cleanup = Cleanup { state, until, has_age_limit: age_ms > 0, limit: limit.unwrap_or(u64::MAX) };
     backend.capabilities().require(cleanup.capability())?;
     Ok(cleanup)
 }
@@ -72,6 +72,9 @@ pub fn clean_preview(plan: &CleanJobs, age_ms: u64) -> String {
 
 /// Describes what a cleanup may do to other work.
 pub fn clean_warning(plan: &CleanJobs) -> Option<String> {
+    if plan.targets.is_empty() && plan.has_more {
+        return Some("Not all jobs could be checked, so some may be old enough.".to_owned());
+    }
     joined(notes(&plan.targets, &[], |job| job.id.clone()))
 }
 

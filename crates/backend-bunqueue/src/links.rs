@@ -80,7 +80,6 @@ impl Client {
                 }
                 found.consequences.extend((job.links.stalls > 0).then_some(Consequence::MayHaveSucceeded));
                 found.consequences.extend(job.links.expires_at.map(|_| Consequence::MayExpire));
-                found.consequences.extend(job.finished_at.is_none().then_some(Consequence::UnknownAge));
             }
             if job.links.expires_at.is_some_and(|at| at <= now) {
                 for change in [JobChange::Retry, JobChange::Promote] {

@@ -9,12 +9,23 @@ const KEPT_ROWS: usize = Cleanup::PLAN_JOBS_MAX + 1;
 impl Client {
     pub fn old_jobs(&self, queue: &QueueName, cleanup: Cleanup) -> Box<dyn Pages<Job>> {
         let scan = JobList::for_change(self.clone(), queue.name.clone(), cleanup.state);
-        Box::new(OldJobs { client: self.clone(), scan, cleanup, oldest: Vec::new(), scanned: 0, has_more: false })
+        Box::new(OldJobs {
+            client: self.clone(),
+            scan,
+            cleanup,
+            oldest: Vec::new(),
+            scanned: 0,
+            has_more: false,
+            has_unknown_ages: false,
+        })
     }
 }
 
-/// Returns the time from which a job's age is counted.
+/// Returns the time from which a job's age is counted. A job whose time of failure is unknown counts as the newest.
 pub fn aged_from(job: &Job) -> i64 {
+    if job.state == JobState::Failed {
+        return job.finished_at.unwrap_or(i64::MAX);
+    }
     job.finished_at.filter(|_| !job.state.is_unfinished()).or(job.added_at).unwrap_or_default()
 }
 
@@ -26,6 +37,8 @@ struct OldJobs {
     oldest: Vec<Job>,
     scanned: u64,
     has_more: bool,
+    /// Whether a job was left out because its time of failure is unknown.
+    has_unknown_ages: bool,
 }
 
 impl OldJobs {
@@ -57,7 +70,12 @@ impl Pages<Job> for OldJobs {
         }
         for Row { job, .. } in self.scan.next().await? {
             self.scanned += 1;
-            if self.cleanup.selects(&job) {
+            if self.cleanup.has_age_limit && job.state == JobState::Failed && job.finished_at.is_none() {
+                // A job that has just been retried or evicted has no dead letter either.
+                if !self.has_unknown_ages {
+                    self.has_unknown_ages = self.client.state(&job.id).await? == Some(JobState::Failed);
+                }
+            } else if self.cleanup.selects(&job) {
                 self.oldest.push(Job {
                     name: String::new(),
                     error: None,
@@ -78,6 +96,13 @@ impl Pages<Job> for OldJobs {
     }
 
     fn omissions(&self) -> Vec<Omission> {
-        self.has_more.then_some(Omission::RowLimit(KEPT_ROWS as u64)).into_iter().chain(self.scan.omission()).collect()
+        let mut omissions = Vec::from_iter(self.scan.omission());
+        if self.has_more {
+            omissions.push(Omission::RowLimit(KEPT_ROWS as u64));
+        }
+        if self.has_unknown_ages {
+            omissions.push(Omission::Unrecorded("The server did not report when some jobs failed.".to_owned()));
+        }
+        omissions
     }
 }

@@ -109,6 +109,8 @@ pub struct Cleanup {
     pub state: JobState,
     /// The latest timestamp at which a job may have finished, or have been added if it is unfinished.
     pub until: i64,
+    /// `false` if `until` is the time of the request, so that jobs of any age are selected.
+    pub has_age_limit: bool,
     /// The maximum number of jobs to remove. Above zero.
     pub limit: u64,
 }

@@ -38,9 +38,6 @@ pub enum Consequence {
         to_string = "Cannot check whether a failed or retried job depends on the job. {reason} Its next run could lack this job's result, or never start."
     )]
     UncheckedFailedJobs { reason: String },
-    /// A cleanup may remove a job that has failed more recently than its age limit allows.
-    #[strum(to_string = "Cannot tell when the job failed, so its age counts from its add.")]
-    UnknownAge,
     /// A removal ends the series that this job would continue.
     #[strum(to_string = "The job is the next run of a repeating job, so removing it stops all later runs.")]
     EndsSeries,
@@ -159,7 +156,6 @@ impl Consequence {
                 | Consequence::UncheckedDependents
                 | Consequence::UncheckedFailedJobs { .. }
                 | Consequence::UncheckedId { .. }
-                | Consequence::UnknownAge
         )
     }
 
@@ -175,7 +171,6 @@ impl JobAction {
         let is_retry = self == JobAction::Change(JobChange::Retry);
         let applies = |consequence: &&Consequence| match consequence {
             Consequence::MayStillRun => self == JobAction::Change(JobChange::Requeue),
-            Consequence::UnknownAge => self == JobAction::Clean,
             Consequence::DeletesDeferredAdd
             | Consequence::LeavesParentWaiting
             | Consequence::LeavesDependencies

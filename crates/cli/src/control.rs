@@ -59,8 +59,8 @@ pub async fn clean(
         // Each plan meets the kept jobs again.
         cleaned.kept = plan.kept;
         if plan.targets.is_empty() {
-            if plan.has_more {
-                onceover_terminal::warn("Not all jobs could be checked, so some may be old enough.");
+            if let Some(warning) = actions::clean_warning(&plan) {
+                onceover_terminal::warn(&warning);
             }
             break;
         }

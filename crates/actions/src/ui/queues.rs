@@ -37,12 +37,12 @@ pub async fn set_paused(source: &dyn RowSource, name: &str, is_paused: bool) -> 
 /// Removes the jobs of a preview, or without one the jobs that are old enough now.
 pub async fn clean(source: &dyn RowSource, plan_id: Option<&str>, request: CleanRequest) -> Outcome {
     let (backend, state) = (source.backend(), backend_state(&request)?);
-    backend.check_write(cleanup(state, 0).capability())?;
+    backend.check_write(cleanup(state, &request, 0).capability())?;
     let plan = match source.plans().cleanups.take(plan_id, &Subject::clean(&request))? {
         Some(plan) => plan,
         None => {
             let Some(queue) = source.find_queue(&request.queue).await? else { return Ok(queue_gone(&request.queue)) };
-            source.plan_cleanup(queue.name, cleanup(state, request.cutoff(backend.now().await?)), None).await?
+            source.plan_cleanup(queue.name, cleanup(state, &request, backend.now().await?), None).await?
         }
     };
     let (queue, has_more, cleaned) = match plan {
@@ -72,14 +72,14 @@ pub async fn clean(source: &dyn RowSource, plan_id: Option<&str>, request: Clean
 pub async fn clean_preview(source: &dyn RowSource, request: CleanRequest) -> Result<CleanPreview, ApiError> {
     let (backend, selected) = (source.backend(), backend_state(&request)?);
     let capabilities = backend.capabilities();
-    capabilities.require(cleanup(selected, 0).capability())?;
+    capabilities.require(cleanup(selected, &request, 0).capability())?;
     let queue =
         source.find_queue(&request.queue).await?.ok_or_else(|| not_found(queue_gone(&request.queue).message))?;
     let now = backend.now().await?;
     let deadline = Some(Instant::now() + time_limit(CLEAN_PREVIEW_TIME_MAX));
-    let plan = source.plan_cleanup(queue.name, cleanup(selected, request.cutoff(now)), deadline).await?;
+    let plan = source.plan_cleanup(queue.name, cleanup(selected, &request, now), deadline).await?;
     let states = Cleanup::STATES.map(|listed| {
-        let reason = capabilities.reason(cleanup(listed, 0).capability()).map(str::to_owned);
+        let reason = capabilities.reason(cleanup(listed, &request, 0).capability()).map(str::to_owned);
         CleanableState {
             state: backend_state_view(listed),
             allowed: reason.is_none(),
@@ -108,8 +108,9 @@ pub async fn clean_preview(source: &dyn RowSource, request: CleanRequest) -> Res
     Ok(CleanPreview { revision: source.snapshot().revision, plan, job_ids, copies, warning, ..preview })
 }
 
-fn cleanup(state: JobState, until: i64) -> Cleanup {
-    Cleanup { state, until, limit: u64::MAX }
+fn cleanup(state: JobState, request: &CleanRequest, now: i64) -> Cleanup {
+    let until = request.cutoff(now);
+    Cleanup { state, until, has_age_limit: until < now, limit: u64::MAX }
 }
 
 fn backend_state(request: &CleanRequest) -> Result<JobState, ApiError> {
