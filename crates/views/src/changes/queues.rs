@@ -79,7 +79,7 @@ pub fn describe(
         _ => "A removed job does not run, and its key is released.",
     };
     let deleted = match (exact, matching) {
-        (true, 0) => "Nothing.".to_owned(),
+        (_, 0) => "Nothing.".to_owned(),
         (true, _) => format!("{share}. {effect}"),
         (false, _) => format!("The oldest {share}. {effect} Clean again to remove more."),
     };
