@@ -9,12 +9,14 @@
     testid: string;
     selection: Selection<Row>;
     actions: RowAction<Row>[];
+    /** The loaded rows. */
+    rows: Row[];
     /** Matching rows, loaded or not. */
     total: number;
     /** What the selected rows are, for example "18 waiting, 1 active". */
     describe?: ((rows: Row[]) => string) | undefined;
   }
-  let { testid, selection, actions, total, describe }: Props = $props();
+  let { testid, selection, actions, rows, total, describe }: Props = $props();
 
   const n = $derived(selection.count(total));
   const split = $derived(selection.all ? '' : (describe?.(selection.rows) ?? ''));
@@ -43,7 +45,7 @@
       </span>{/if}
   </span>
   {#if !selection.all && (total > selection.rows.length || !selection.counted)}
-    <button class="link num" type="button" data-testid="{testid}.bulk.all" onclick={() => (selection.all = true)}>
+    <button class="link num" type="button" data-testid="{testid}.bulk.all" onclick={() => selection.setAll(rows, total)}>
       Select all{selection.counted ? ` ${count(total)}` : ''} matches
     </button>
   {/if}

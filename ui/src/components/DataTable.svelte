@@ -268,7 +268,7 @@
     activate(target);
     const to = p.rows[target];
     if (event.shiftKey && p.selection && to) {
-      if (!p.selection.any && from) p.selection.toggle(from);
+      if (!p.selection.any && from) p.selection.toggle(p.rows, from);
       p.selection.range(p.rows, to);
     }
     return true;
@@ -279,7 +279,7 @@
     if (!selection) return false;
     if (event.key === ' ' && row) {
       if (event.shiftKey) selection.range(p.rows, row);
-      else selection.toggle(row);
+      else selection.toggle(p.rows, row);
     } else if ((event.ctrlKey || event.metaKey) && event.key === 'a') selection.more(p.rows);
     // Esc closes the drawer first; that is the frame's.
     else if (event.key === 'Escape' && !p.open && selection.any) selection.clear();
@@ -292,9 +292,9 @@
     const index = Number(target.closest<HTMLElement>('[data-index]')?.dataset.index);
     const row = p.rows[index];
     if (!row) return;
-    const selection = p.selection;
-    if (selection && event.shiftKey) selection.range(p.rows, row);
-    else if (selection && (event.ctrlKey || event.metaKey || target.closest('[data-check]'))) selection.toggle(row);
+    const isToggle = event.ctrlKey || event.metaKey || target.closest('[data-check]');
+    if (p.selection && event.shiftKey) p.selection.range(p.rows, row);
+    else if (p.selection && isToggle) p.selection.toggle(p.rows, row);
     else if (!target.closest('button, a')) p.onopen?.(row, true);
     activate(index);
   }

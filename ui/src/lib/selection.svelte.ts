@@ -36,12 +36,13 @@ export class Selection<Row> {
     return this.all || this.chosen.has(key);
   }
 
-  toggle(row: Row): void {
+  /** Selects or deselects one of the loaded `rows`. If all matches were selected, only the other loaded rows stay selected. */
+  toggle(rows: Row[], row: Row): void {
+    if (this.all) this.set(rows);
     const key = this.keyOf(row);
     const next = new Map(this.chosen);
     if (!next.delete(key)) next.set(key, row);
     this.chosen = next;
-    this.all = false;
     this.anchor = key;
   }
 

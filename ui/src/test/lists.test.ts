@@ -2,17 +2,19 @@
 import { cleanup, render, screen, waitFor, within } from '@testing-library/svelte';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import App from '../App.svelte';
+import type { KeysPage } from '../bindings/KeysPage';
 import { live } from '../lib/live.svelte';
 import { FakeHost } from './fakeHost';
 import { keyDetail, keyRow, keysPage } from './fixtures';
 import { setupUser } from './user';
 
 const rows = ['a', 'b', 'c', 'd'].map((key) => keyRow({ key }));
+let host: FakeHost;
 
 beforeEach(() => {
   localStorage.clear();
   location.hash = '#/keys';
-  new FakeHost({ keys: () => keysPage(rows, { total: 187 }), key: () => keyDetail(rows[0]!) });
+  host = new FakeHost({ keys: () => keysPage(rows, { total: 187 }), key: () => keyDetail(rows[0]!) });
 });
 afterEach(cleanup);
 
@@ -56,6 +58,29 @@ it('selects with the mouse without opening anything', async () => {
   await user.keyboard('{/Shift}');
   expect(selected()).toBe('bcd');
   expect(screen.queryByTestId('keys.drawer')).toBeNull();
+});
+
+it('never keeps a row selected that was unchecked after selecting all matches', async () => {
+  const user = await openKeys();
+  await user.click(screen.getAllByTestId('keys.check')[0]!);
+  await user.click(screen.getByTestId('keys.bulk.all'));
+  expect(selected()).toBe('abcd');
+  await user.click(screen.getAllByTestId('keys.check')[2]!);
+  expect(selected()).toBe('abd');
+  expect(screen.getByTestId('keys.bulk').textContent).toContain('3 selected');
+});
+
+it('does not report an empty result while a search is still running', async () => {
+  location.hash = '#/keys?q=first';
+  host.handlers.keys = () => keysPage([], { hidden: 187 });
+  render(App);
+  await screen.findByText('No matching keys');
+  const search = Promise.withResolvers<KeysPage>();
+  host.handlers.keys = () => search.promise;
+  location.hash = '#/keys?q=second';
+  await waitFor(() => expect(screen.queryByTestId('keys.empty')).toBeNull());
+  search.resolve(keysPage([], { hidden: 187 }));
+  await screen.findByText('No matching keys');
 });
 
 it('opens the same menu by Shift F10 and by right click, and its entries act on that row', async () => {
