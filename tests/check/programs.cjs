@@ -12,6 +12,7 @@ const sleep = ms => new Promise(done => setTimeout(done, ms));
 const never = () => new Promise(() => {});
 const succeed = async () => {};
 const fail = () => Promise.reject(new Error('service unavailable'));
+const failDifferently = job => Promise.reject(new Error(job.attemptsMade ? 'not found' : 'timeout'));
 
 function schedule(queue, hour, data = {}) {
   const repeat = { [isBull ? 'cron' : 'pattern']: `0 ${hour} 1 7 *` };
@@ -24,7 +25,7 @@ function program(handler, times, add) {
     const queue = isBull ? new Library(name, url) : new Library.Queue(name, { connection });
     // Bull lists a job as active one request before its worker starts it, so the handler reports the start.
     let hasStarted = false;
-    const run = () => ((hasStarted = true), handler());
+    const run = job => ((hasStarted = true), handler(job));
     if (isBull) queue.process('*', run);
     else await new Library.Worker(name, run, { connection }).waitUntilReady();
     const count = (...states) => queue.getJobCountByTypes(...(isBull ? [states] : states));
@@ -53,6 +54,7 @@ const PROGRAMS = {
   'bug-key-without-id': program(succeed, 1, queue => queue.add('sync', {}, isBull ? key(undefined, { ttl: HOUR }) : { de: { ttl: HOUR } })),
   'bug-all-fail': program(fail, 6, (queue, order) => queue.add('ship', { order }, { removeOnComplete: true })),
 
+  'ok-few-failures': program(failDifferently, 3, (queue, order) => queue.add('ship', { order }, { attempts: 2 })),
   'ok-schedule-per-report': program(never, 3, (queue, report) => schedule(queue, report, { report })),
   'ok-webhook': program(succeed, 3, queue => queue.add('hook', { event: 'a' }, { jobId: 'evt_a', removeOnComplete: 500 })),
   'ok-daily-report': program(succeed, 6, queue => queue.add('report', {}, { jobId: `report-${new Date().toISOString().slice(0, 10)}` })),

@@ -57,6 +57,8 @@ def test_findings(place):
         contains(" ".join(said.split()), "The check will fail if no job completes")
         outage = onceoverd("check", address, "--queue", "bug-all-fail", "--max-wait", "1ms")[1]
         contains(outage, "error: no-completions", "6 runs failed with", "service unavailable")
+        errors = "3 runs failed with" if place.is_bull and not place.is_local else "6 runs failed, most recently with"
+        contains(onceoverd("check", address, "--queue", "ok-few-failures", "--max-wait", "1ms")[1], f"{errors} `not found`")
         contains(onceoverd("check", address, "--queue", "bug-retrying-copies", "--max-wait", "1ms")[1], "error: no-completions", "3 runs failed")
         with Mcp("mcp", address) as mcp:
             contains(mcp.call("check")[1], *(row["fix"] for row in rows))

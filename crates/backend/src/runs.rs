@@ -30,7 +30,7 @@ pub struct EndedRun {
     /// Whether the job reported progress during the run.
     #[serde(skip)]
     pub has_progress: bool,
-    /// See [`short_error`].
+    /// The error of the last of the runs. See [`short_error`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
 }

@@ -52,7 +52,7 @@ pub fn is_looping(runs: &[&EndedRun], facts: &Facts<'_>) -> bool {
 pub fn describe(runs: &[&EndedRun]) -> String {
     let sum = |test: &dyn Fn(&EndedRun) -> bool| total(runs.iter().copied().filter(|run| test(run)));
     let parts = [
-        (sum(&has_failed), format!("failed{}", common_error(runs))),
+        (sum(&has_failed), format!("failed{}", common_error(runs, sum(&has_failed)))),
         (sum(&has_lost_worker), "stalled or lost the worker".to_owned()),
         (sum(&|run| !has_failed(run) && !has_lost_worker(run)), "ended with the job back in the queue".to_owned()),
     ];
@@ -61,14 +61,28 @@ pub fn describe(runs: &[&EndedRun]) -> String {
     format!("{}.", join_list(parts, "and"))
 }
 
-fn common_error(runs: &[&EndedRun]) -> String {
-    let mut errors: BTreeMap<&str, usize> = BTreeMap::new();
-    for error in runs.iter().filter(|run| has_failed(run)).filter_map(|run| run.error.as_deref()) {
+/// Names the error of `failures` failed runs or jobs. Each of `runs` records only one error, even if it stands for several attempts.
+fn common_error(runs: &[&EndedRun], failures: u64) -> String {
+    let failed = || runs.iter().filter(|run| has_failed(run));
+    let mut errors: BTreeMap<&str, u64> = BTreeMap::new();
+    for error in failed().filter_map(|run| run.error.as_deref()) {
         *errors.entry(error).or_default() += 1;
     }
-    let Some((error, _)) = errors.iter().max_by_key(|(_, runs)| **runs) else { return String::new() };
-    let is_all = errors.len() == 1 && runs.iter().all(|run| !has_failed(run) || run.error.is_some());
-    format!("{} with {}", if is_all { "" } else { ", most often" }, code(error))
+    let latest = failed().max_by_key(|run| run.at).and_then(|run| run.error.as_deref());
+    let commonest = errors.iter().max_by_key(|(error, times)| (**times, latest == Some(**error)));
+    let Some((&error, &times)) = commonest else { return String::new() };
+    let unknown = failures.saturating_sub(errors.values().sum());
+    let runner_up = errors.iter().filter(|(other, _)| **other != error).map(|(_, times)| *times).max().unwrap_or(0);
+    let share = if runner_up == 0 && unknown == 0 {
+        String::new()
+    } else if times > runner_up.saturating_add(unknown) {
+        ", most often".to_owned()
+    } else if latest == Some(error) {
+        ", most recently".to_owned()
+    } else {
+        format!(", at least {}", count(times))
+    };
+    format!("{share} with {}", code(error))
 }
 
 /// Returns whether the workers are still spending their time on these unsuccessful runs, while a job has been due for too long.
@@ -243,7 +257,7 @@ pub fn failure_rate(facts: &Facts<'_>) -> Option<Finding> {
     let problem = format!(
         "{} failed permanently in the last 5 minutes{}.",
         counted(jobs, "job", lacks_baseline),
-        common_error(&recent)
+        common_error(&recent, recent.len() as u64)
     );
     Some(Finding {
         count: jobs,

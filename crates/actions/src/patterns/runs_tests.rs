@@ -78,3 +78,23 @@ fn a_failed_attempt_does_not_hide_a_limit() {
     queue.limits.window = Some(RateWindow { ends_at: NOW + MINUTE, is_exhausted: true });
     assert_eq!(findings(&queue, runs(RunOutcome::Failed, false, [20])), [(Code::NoCompletions, true)]);
 }
+
+#[test]
+fn an_error_is_attributed_only_to_the_runs_that_recorded_it() {
+    let cases: [(&[_], &str); 6] = [
+        (&[(1, Some("a")), (1, Some("a"))], "2 runs failed with `a`."),
+        (&[(1, Some("a")), (1, Some("a")), (1, Some("b"))], "3 runs failed, most often with `a`."),
+        (&[(10, Some("a")), (10, Some("a"))], "20 runs failed, most recently with `a`."),
+        (&[(1, None), (1, None), (1, Some("a"))], "3 runs failed, most recently with `a`."),
+        (&[(5, Some("a")), (5, Some("a")), (5, Some("b"))], "15 runs failed, at least 2 with `a`."),
+        (&[(3, None)], "3 runs failed."),
+    ];
+    for (failures, expected) in cases {
+        let mut runs = Vec::new();
+        for (at, &(count, error)) in (0..).zip(failures) {
+            let run = EndedRun::new("1", at, RunOutcome::Failed, true);
+            runs.push(EndedRun { count, error: error.map(str::to_owned), ..run });
+        }
+        assert_eq!(describe(&Vec::from_iter(&runs)), expected);
+    }
+}

@@ -43,7 +43,8 @@ pub async fn read(conn: &Connection, keyspace: &Keyspace, queue: &Queue, now: i6
     history.merge(stored);
     let mut ids = Vec::new();
     for run in history.runs.iter().rev() {
-        let is_unexplained = run.error.is_none() && run.outcome != RunOutcome::Completed;
+        let is_earlier_attempt = run.outcome == RunOutcome::Failed && !run.is_final;
+        let is_unexplained = run.error.is_none() && run.outcome != RunOutcome::Completed && !is_earlier_attempt;
         if run.at >= since && (is_unexplained || !has_events) && ids.len() < JOBS_READ_MAX && !ids.contains(&run.job) {
             ids.push(run.job.clone());
         }
@@ -126,11 +127,17 @@ fn explain(history: &mut RunHistory, jobs: &BTreeMap<String, Record>, has_events
             }
         }
         let Some(error) = job.get("failedReason") else { continue };
-        for run in history.runs.iter_mut().filter(|run| run.job == *id && run.error.is_none()) {
-            if matches!(run.outcome, RunOutcome::Requeued | RunOutcome::Failed) {
-                run.outcome = RunOutcome::Failed;
-                run.error = short_error(error.known_text());
-            }
+        let may_have_failed = |run: &EndedRun| matches!(run.outcome, RunOutcome::Requeued | RunOutcome::Failed);
+        let mut failures: Vec<_> =
+            history.runs.iter_mut().filter(|run| run.job == *id && may_have_failed(run)).collect();
+        for run in &mut failures {
+            run.outcome = RunOutcome::Failed;
+        }
+        // The job keeps only its latest error.
+        if let Some(last) = failures.into_iter().max_by_key(|run| run.at)
+            && last.error.is_none()
+        {
+            last.error = short_error(error.known_text());
         }
     }
     // The jobs that were not read may have failed too.
@@ -242,7 +249,6 @@ fn from_events(entries: &[Entry]) -> Vec<EndedRun> {
             run.error = Some(error.clone());
             for attempt in runs.iter_mut().rev().take_while(|run| run.outcome == RunOutcome::Requeued) {
                 attempt.outcome = RunOutcome::Failed;
-                attempt.error = Some(error.clone());
             }
         }
         runs.push(run);
