@@ -71,6 +71,21 @@ def test_a_crash_loses_any_part_of_a_jobs_life(library):
                 assert (record["result"], outcomes(record)[-1]) == ("fixed", "completed"), case
 
 
+def test_a_job_with_many_attempts_gets_its_last_error():
+    with Broker() as broker:
+        with broker.connect() as wire:
+            wire.call("PUSH", queue="work", jobId="work", data={}, maxAttempts=12, backoff=0)
+            until("the log is saved", lambda: stored(broker)[1])
+            execute(broker, "CREATE TRIGGER refuse BEFORE INSERT ON last_adds BEGIN SELECT RAISE(ABORT, 'refused'); END")
+            for attempt in range(1, 13):
+                pulled = until("the job is ready", lambda: (response := wire.call("PULL", queue="work", owner="worker")).get("job") and response)
+                wire.call("FAIL", id="work", token=pulled["token"], error=f"attempt {attempt}")
+            broker.kill()
+        execute(broker, "DROP TRIGGER refuse")
+        broker.start()
+        same(record_of(broker, "bunqueue", "work")["error"], "attempt 12")
+
+
 def test_two_jobs_with_one_id_and_timestamp_stay_apart():
     with Broker() as broker:
         crash(broker, "bullmq6", {"work": ["addDated:old"]}, {"work": ["remove", "addDated:new"]})

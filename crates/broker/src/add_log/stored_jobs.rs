@@ -109,7 +109,7 @@ impl<'a> StoredJobs<'a> {
             runs: starts.len() as u64,
             finished_at,
             result: if state == JobState::Completed { self.storage.result(generation).ok().flatten() } else { None },
-            error: job.failed_reason().map(str::to_owned),
+            error: job.last_error().map(str::to_owned),
             edited_data: data.filter(|data| !has_payload(entry, data)),
         }))
     }

@@ -428,4 +428,10 @@ impl Job {
         let failures = self.extra.timeline.iter().filter(|entry| entry.state == JobState::Failed);
         failures.rev().find_map(|entry| entry.error.as_deref().filter(|error| !error.is_empty()))
     }
+
+    /// Returns the message of the latest failure, which a full timeline lacks.
+    pub fn last_error(&self) -> Option<&str> {
+        let final_error = self.failure().and_then(|failure| failure.error.as_deref());
+        final_error.filter(|error| !error.is_empty()).or_else(|| self.failed_reason())
+    }
 }

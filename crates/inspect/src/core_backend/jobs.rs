@@ -14,7 +14,7 @@ use onceover_engine::api::reply::Reply;
 use onceover_engine::model::ids::{Generation, JobId};
 use onceover_engine::model::job::{Job, StoredState};
 use onceover_views::api::view::Action;
-use onceover_views::query::job_errors::{finish_time, last_error_message};
+use onceover_views::query::job_errors::finish_time;
 use onceover_views::text::words::backend_state;
 use std::collections::HashSet;
 use std::time::Duration;
@@ -62,7 +62,7 @@ pub(super) fn describe_with_version(core: &CoreView<'_>, job: &Job, version: Str
         started_at: job.started_at.map(|at| at.0),
         finished_at: (!job.is_live()).then(|| finish_time(job).0),
         removed_at: None,
-        error: last_error_message(job).map(Content::from),
+        error: job.last_error().map(Content::from),
         progress: (state == JobState::Active).then(|| job.progress.to_string().into()),
         data: Content::not_loaded(None),
         truncated_digest: None,

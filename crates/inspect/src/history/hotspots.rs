@@ -12,7 +12,7 @@ use onceover_engine::model::key::DecisionCode;
 use onceover_monitoring::history::hotspots::{FinishedJob, Hotspots};
 use onceover_views::api::request::HotspotsQuery;
 use onceover_views::api::view::{ApiError, HotspotsView};
-use onceover_views::query::job_errors::{finish_time, last_error_message};
+use onceover_views::query::job_errors::finish_time;
 use onceover_views::query::limits::LOG_STEP_MAX;
 
 /// Computes the local broker's hotspots in batches, so that clients are served in between.
@@ -50,7 +50,7 @@ fn finished_job(job: &Job) -> FinishedJob<'_> {
         started_at: job.started_at.map(|at| at.0),
         finished_at: finish_time(job).0,
         failed: job.failure().is_some(),
-        error: last_error_message(job),
+        error: job.last_error(),
     }
 }
 

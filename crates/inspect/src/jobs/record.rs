@@ -5,7 +5,6 @@
 use onceover_broker::CoreView;
 use onceover_engine::model::job::Job;
 use onceover_views::payload::quoted;
-use onceover_views::query::job_errors::last_error_message;
 use onceover_views::text::options::options;
 use std::fmt::Write as _;
 
@@ -55,7 +54,7 @@ pub fn record(
     if let Some(result) = result {
         fields.push(("returnvalue".to_owned(), nested(result)));
     }
-    if let Some(error) = last_error_message(job) {
+    if let Some(error) = job.last_error() {
         fields.push(("failedReason".to_owned(), quoted(error)));
     }
     json_object(&fields)

@@ -14,7 +14,7 @@ use onceover_views::api::request::{JobsQuery, JobsSort};
 use onceover_views::api::result::bad_request;
 use onceover_views::api::view::{ApiError, JobCounts, JobHolder, JobKey, JobRow, JobState, JobsPage};
 use onceover_views::query::filter::Filter;
-use onceover_views::query::job_errors::{finish_time, last_error_message};
+use onceover_views::query::job_errors::finish_time;
 use onceover_views::query::limits::{PAGE_ROWS_MAX, SEARCH_BYTES_MAX, STORED_READ_BYTES};
 use onceover_views::rows::job::{Field, JobFacts, count_in_state, parse_filter, progress_label};
 use onceover_views::rows::values::{Data, Id, Queue, StoredData};
@@ -254,7 +254,7 @@ fn facts<'a>(job: &'a Job, now: Timestamp, data: Option<Data<'a>>) -> JobFacts<'
         name: &job.spec.name,
         state: backend_state(Some(job.state_name(now))),
         key: job.dedup_key.as_deref(),
-        error: last_error_message(job),
+        error: job.last_error(),
         is_error_partial: false,
         reason: job.failure().map(|failure| failure.reason.as_str()),
         started_attempts: Some(attempts_made(job).into()),

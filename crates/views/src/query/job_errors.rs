@@ -16,18 +16,12 @@ pub fn attempt_errors(job: &Job) -> Vec<JobError> {
     });
     let mut errors: Vec<JobError> = attempts.collect();
     if errors.is_empty()
-        && let Some(message) = last_error_message(job)
+        && let Some(message) = job.last_error()
     {
         let at = job.failure().map(|failure| failure.entered_at.0);
         errors.push(JobError { attempt: job.attempts, at, message: message.to_owned(), stack });
     }
     errors
-}
-
-/// Returns the message of the job's latest failure.
-pub fn last_error_message(job: &Job) -> Option<&str> {
-    let final_error = job.failure().and_then(|failure| failure.error.as_deref());
-    final_error.filter(|error| !error.is_empty()).or_else(|| job.failed_reason())
 }
 
 /// Returns when the job completed or failed, falling back to its creation time.
