@@ -64,7 +64,14 @@ pub fn clean_preview(plan: &CleanJobs, age_ms: u64) -> String {
         (_, false) => format!("{jobs} that finished more than {age} ago"),
     };
     let kept = (plan.kept > 0).then(|| format!(" {} that {STILL_NEEDED} will be kept.", plural(plan.kept, "job")));
-    let more = if plan.has_more { " These are the oldest ones. The next step lists more." } else { "" };
+    let more = match (plan.has_more, plan.cleanup.is_in_run_order()) {
+        (true, true) => " These would run first. The next step lists more.",
+        (true, false) => " These are the oldest ones. The next step lists more.",
+        (false, true) if plan.targets.len() as u64 == plan.cleanup.limit => {
+            " --limit selects the jobs that would run first, which may not be the oldest. Only --older-than selects by age."
+        }
+        (false, _) => "",
+    };
     let has_keys = plan.targets.iter().any(|target| target.job.key.is_some());
     let keys = if has_keys { " Keys that they still hold may be released." } else { "" };
     format!("{selected} will be removed.{keys}{}{more}", kept.unwrap_or_default())

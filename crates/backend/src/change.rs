@@ -127,6 +127,11 @@ impl Cleanup {
         job.finished_at.filter(|_| !self.state.is_unfinished()).or(job.added_at) <= Some(self.until)
     }
 
+    /// Returns whether the jobs are selected in the order in which they would run, as in BullMQ's own `clean`, and not by age.
+    pub fn is_in_run_order(self) -> bool {
+        self.state.is_unfinished()
+    }
+
     /// Returns the capability that this cleanup needs.
     pub fn capability(self) -> Capability {
         if self.state.is_unfinished() { Capability::CleanUnfinished } else { Capability::Clean }
@@ -138,7 +143,7 @@ impl Cleanup {
 pub struct CleanBatch<'a> {
     pub queue: &'a QueueName,
     pub plan: &'a CleanJobs,
-    /// Oldest first. May be empty.
+    /// In the order of the plan. May be empty.
     pub jobs: &'a [Job],
     /// The number of jobs that the earlier batches removed.
     pub removed_before: u64,

@@ -67,7 +67,7 @@ pub struct ChangeJobs {
     pub(crate) order: ListOrder,
 }
 
-/// Removes old jobs, oldest first. Only [`Guarded::plan_clean`] creates one.
+/// Removes old jobs, oldest first or [in run order](Cleanup::is_in_run_order). Only [`Guarded::plan_clean`] creates one.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct CleanJobs {

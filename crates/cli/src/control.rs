@@ -47,7 +47,7 @@ pub async fn clean(
     let cleanup = actions::cleanup(backend, state, older_than_ms, limit).await?;
     let (queue, mut cleaned) = (find(backend, args).await?, Cleaned::default());
     loop {
-        progress("Finding the oldest jobs…");
+        progress("Finding the jobs…");
         let plan = match backend
             .plan_clean(&queue.name, Cleanup { limit: cleanup.limit - cleaned.removed, ..cleanup }, None)
             .await

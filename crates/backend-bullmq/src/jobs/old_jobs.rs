@@ -1,4 +1,4 @@
-//! Lists the jobs that a cleanup selects, oldest first.
+//! Lists the jobs that a cleanup selects: finished jobs oldest first, and the others in run order.
 
 use crate::jobs::job_list::{Order, drop_removed, gone, identities, read_entries, row};
 use crate::jobs::superseded::{self, BacklogSearch};

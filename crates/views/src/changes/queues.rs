@@ -72,21 +72,23 @@ pub fn describe(
     let noun = format!("{} job", state_word(state_name(request.state)));
     let share = total
         .map_or_else(|| plural(matching, &noun), |total| format!("{} of {}", count(matching), plural(total, &noun)));
-    let effect = match request.state {
-        JobState::Completed | JobState::Failed => {
-            "A removed job's ID and key may become free, so a repeated add can run again."
-        }
-        _ => "A removed job does not run, and its key is released.",
+    let is_finished = matches!(request.state, JobState::Completed | JobState::Failed);
+    let effect = if is_finished {
+        "A removed job's ID and key may become free, so a repeated add can run again."
+    } else {
+        "A removed job does not run, and its key is released."
     };
     let deleted = match (exact, matching) {
         (_, 0) => "Nothing.".to_owned(),
         (true, _) => format!("{share}. {effect}"),
-        (false, _) => format!("The oldest {share}. {effect} Clean again to remove more."),
+        (false, _) if is_finished => format!("The oldest {share}. {effect} Clean again to remove more."),
+        (false, _) => format!("{share}, starting with the next to run. {effect} Clean again to remove more."),
     };
     let kept = match total.filter(|_| exact).map(|total| total - matching) {
         Some(0) => "All jobs in other states.".to_owned(),
         Some(rest) => format!("{}, and all jobs in other states.", plural(rest, &noun)),
-        None => format!("Newer {noun}s, and all jobs in other states."),
+        None if is_finished => format!("Newer {noun}s, and all jobs in other states."),
+        None => format!("The other {noun}s, and all jobs in other states."),
     };
     let kept = match needed {
         0 => kept,
