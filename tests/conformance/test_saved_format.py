@@ -20,6 +20,8 @@ FORMAT_1 = Path(__file__).with_name("saved-jobs-format-1.sqlite")
 FORMAT_2 = Path(__file__).with_name("saved-jobs-format-2.sqlite")
 # A replay overwrote the deferred add of key `k` on 127.0.0.1:42807.
 FORMAT_3 = Path(__file__).with_name("saved-jobs-format-3.sqlite")
+# One waiting BullMQ job was removed from 127.0.0.1:26379.
+FORMAT_4 = Path(__file__).with_name("saved-jobs-format-4.sqlite")
 
 
 @on("bullmq", "bull")
@@ -74,3 +76,10 @@ def test_format_3_has_a_deferred_add_without_its_owner(t):
     install(t, FORMAT_3, port=42807)
     run(*in_queue(t, "replay", "--removed", "deferred:k", "--same-server", "--yes"))
     assert t.server.data("q", t.server.take("q")) == {"n": "deferred"}
+
+
+@on("bullmq")
+def test_format_4_has_no_count_of_stalls(t):
+    install(t, FORMAT_4)
+    assert "stalled" not in run(*in_queue(t, "replay", "--removed", "1", "--same-server", "--yes")).stderr
+    assert t.server.data("q", t.server.take("q")) == {"to": "ada"}

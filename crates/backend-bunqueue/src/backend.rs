@@ -24,7 +24,7 @@ const NOT_ON_CONNECTION: &str = "For bunqueue queues, this action is available o
 const NO_ADD_LOG: &str =
     "bunqueue has no add log. It reports decisions only to live subscribers, and never reports extended TTLs.";
 const CLEANS_ALL_STATES: &str = "bunqueue cleans waiting, prioritized and delayed jobs only all together. Use `onceoverd remove \
-    ADDRESS --queue QUEUE --state STATE --all` instead.";
+    ADDRESS --queue QUEUE --state STATE --all` instead, with the same `--limit`, or `--filter 'age:>1h'` for an age.";
 
 /// A connection to a bunqueue server or a remote Onceover server.
 pub struct BrokerBackend {

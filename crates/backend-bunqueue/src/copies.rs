@@ -197,6 +197,7 @@ impl Client {
         }
         Ok(Some(JobCopy {
             tie: links.tie(),
+            is_in_group: self.kind == ServerKind::Bunqueue && !record["groupId"].is_null(),
             queued_at: record["runAt"].as_f64().unwrap_or(0.0) as i64,
             // Generated IDs increase.
             rank: generation.or((job.links.has_generated_id == Some(true)).then_some(0)),

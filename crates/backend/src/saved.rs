@@ -133,6 +133,8 @@ pub struct JobCopy {
     /// See [`AddRequest::is_bullmq`].
     pub is_bullmq: bool,
     pub is_lifo: bool,
+    /// Whether the job is in a group of a bunqueue server, which runs due jobs in the order of their adds, not of their due times.
+    pub is_in_group: bool,
     /// The time by which the server orders the job.
     pub queued_at: i64,
     /// Orders the jobs with the same `queued_at`, before their IDs do. `None` if only the order of a list shows that.

@@ -1,9 +1,11 @@
 //! Adds saved jobs again, each with an ordinary add plan. Payloads stay in the file until they are sent.
 
+use super::cautions::{self, OptionChecks};
 use super::original_adds::OriginalAdds;
 use super::presence::{self, CountedJobs, Presence, unfinished_owner};
 use super::progress::ALREADY_BACK;
 use super::repetition::Repetition;
+use super::reservations::{Conflict, Reservations};
 use super::send::{Step, linked, reach_primaries, send_batch};
 use super::{Copies, Progress, explain_missing, storage, text};
 use crate::adds::{self, AddReport, Warnings};
@@ -11,10 +13,7 @@ use onceover_activity::saved::{SavedJob, Selection};
 use onceover_backend::batch_checks::in_batch;
 use onceover_backend::budget::BATCH_SIZE;
 use onceover_backend::saved::Tie;
-use onceover_backend::{
-    AddEdits, AddJob, AddRequest, Backend, BoxFuture, Error, ErrorKind, Guarded, Job, JobState, QueueName, Result,
-    System, hash_of,
-};
+use onceover_backend::{AddEdits, AddJob, Backend, BoxFuture, Error, ErrorKind, Guarded, Job, QueueName, Result};
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::decision::predicted_sentences;
 use onceover_views::text::status::redundant_flow_note;
@@ -26,12 +25,8 @@ const RESTORED: &str = "Payloads, options, order and due times are kept. Generat
     not restored, and the jobs join the queue as new adds, so `lifo` and priorities apply again.";
 const KEY_WAS_FREE: &str =
     "The job's key or ID may have been free since the removal, so a later add may already have done the work.";
-const MAY_BE_OLDER: &str =
-    "If another client edited the job or reused its ID during the removal, the copy has the earlier version.";
 const OTHER_REPLAY: &str =
     "has replayed the job's add, with a name or payload that differs from the copy. It may already have done the work.";
-const DROPS_REPLACE: &str =
-    "On PostgreSQL and on old bunqueue versions, the job comes back without its `replace` option.";
 const NEW_NODE: &str = "Redis may have had a failover since the removal.";
 const MAY_BE_ROLLED_BACK: &str =
     "If the server has lost recent writes, the job may have returned to its queue, and its work may run twice.";
@@ -42,6 +37,8 @@ const SAME_KEY: &str =
     "An earlier job of this change has the same key. The copy is kept. Bring it back on its own once the key is free";
 const SAME_ID: &str =
     "An earlier job of this change has the same ID. The copy is kept. Bring it back on its own once that ID is free";
+const SHARES_KEY: &str = "Another job of this change had the same key, with an earlier TTL. Onceover releases the key from that job \
+    before this add, so that both come back.";
 const OLDER_PAYLOAD: &str =
     "The copy is kept. Bringing it back on its own would make its older payload the last to run.";
 const IS_OLDER: &str = "This job has the older payload, and can run after the newer one or in its place.";
@@ -105,9 +102,8 @@ impl Remarks {
 struct QueueFacts {
     now: i64,
     originals: OriginalAdds,
-    planned_keys: HashSet<String>,
-    /// The hashes of the custom IDs of the planned adds.
-    planned_ids: HashSet<u64>,
+    reservations: Reservations,
+    options: OptionChecks,
     /// Whether the server has passed the checks of one add.
     accepts_adds: bool,
 }
@@ -116,20 +112,6 @@ impl QueueFacts {
     async fn read(backend: &Guarded, queue: &QueueName) -> Result<QueueFacts> {
         let now = backend.now().await?;
         Ok(QueueFacts { now, originals: OriginalAdds::read(backend, queue).await?, ..QueueFacts::default() })
-    }
-
-    /// Records the key and custom ID of an add, or says which of them an earlier add of the plan has.
-    fn reserve(&mut self, plan: &AddJob) -> Result<(), &'static str> {
-        let key = &plan.prediction.add.key;
-        let id = plan.request.job.id.as_ref().map(hash_of);
-        if key.as_ref().is_some_and(|key| self.planned_keys.contains(key)) {
-            return Err(SAME_KEY);
-        }
-        if id.is_some_and(|id| !self.planned_ids.insert(id)) {
-            return Err(SAME_ID);
-        }
-        self.planned_keys.extend(key.clone());
-        Ok(())
     }
 }
 
@@ -229,6 +211,7 @@ impl BringBack {
             losses: Vec::new(),
             seq: original.map(|add| add.seq),
             logged_replay: None,
+            predecessor: None,
             is_outdated: false,
         };
         let request = linked(backend.request_of_copy(&saved.copy, facts.now)?, step.seq);
@@ -243,21 +226,32 @@ impl BringBack {
             && !(self.repeats && repetition.can_be_repeated(self.is_single))
         {
             self.count_back(saved, repetition.is_certain());
+            facts.reservations.record_back(saved);
             self.skipped.add(repetition.name(), saved, repetition.with_advice(saved, self.is_single));
             return Ok(());
         }
         let can_be_duplicate = job.key.is_some() || request.job.id.is_some();
         if can_be_duplicate || !facts.accepts_adds {
             let plan = backend.plan_request(&request, &AddEdits::default()).await?;
-            if !self.accept(backend, saved, &plan, facts).await? {
+            step.predecessor = facts.reservations.predecessor(backend, saved, &plan);
+            if !self.accept(saved, &plan, facts, step.predecessor.is_some()) {
                 return Ok(());
+            }
+            if step.predecessor.is_some() {
+                self.warnings.add(SHARES_KEY, saved, SHARES_KEY);
+            }
+            // Otherwise, the prediction is for a key that will have been released.
+            if plan.prediction.decision.creates_work() {
+                self.record_prediction(backend, saved, &plan, step.predecessor.is_some()).await?;
             }
             step.losses = plan.prediction.loss_versions();
         }
         if can_be_duplicate {
             self.warnings.add(KEY_WAS_FREE, saved, KEY_WAS_FREE);
         }
-        self.record_option_warnings(backend, saved, &request).await?;
+        for warning in facts.options.warnings(backend, saved, &request, facts.now).await? {
+            self.warnings.add(warning, saved, warning);
+        }
         if let Some(repetition) = repetition {
             self.warnings.add(repetition.name(), saved, repetition.warning(saved, self.is_single));
         } else if let Some(seq) = step.logged_replay {
@@ -281,34 +275,8 @@ impl BringBack {
         }
     }
 
-    async fn record_option_warnings(
-        &mut self,
-        backend: &Guarded,
-        saved: &SavedJob,
-        request: &AddRequest,
-    ) -> Result<()> {
-        let warnings = [
-            backend.drops_replace(request).await?.then_some(DROPS_REPLACE),
-            adds::expires_while_delayed(backend, request).then_some(adds::EXPIRES_WHILE_DELAYED),
-            backend.keeps_numeric_id(request).await?.then_some(adds::NUMERIC_ID),
-            adds::repeat_warning(request),
-        ];
-        for warning in warnings.into_iter().flatten() {
-            self.warnings.add(warning, saved, warning);
-        }
-        Ok(())
-    }
-
     fn record_doubts(&mut self, backend: &Guarded, saved: &SavedJob, presence: Option<&Presence>) {
-        let job = &saved.copy.job;
-        let was_running = "The job was active, so its worker may have finished the work, or may still be running it.";
-        let doubts = [
-            (!saved.is_confirmed && !saved.copy.is_deferred_add, text::UNCONFIRMED),
-            (!saved.is_confirmed && backend.system() == System::Bunqueue, MAY_BE_OLDER),
-            (job.state == JobState::Active, was_running),
-            (job.state == JobState::Failed, "A failed job comes back as a waiting job, and runs again."),
-        ];
-        for (_, doubt) in doubts.into_iter().filter(|(applies, _)| *applies) {
+        for doubt in cautions::of_state(backend, saved) {
             self.warnings.add(doubt, saved, doubt);
         }
         if let Some(Presence::Unknown(cause)) = presence {
@@ -327,44 +295,44 @@ impl BringBack {
         }
     }
 
-    /// Records an add's prediction, and returns whether to send it. A duplicate is not sent, because it could extend a TTL.
-    async fn accept(
+    /// Returns whether to send an add. A duplicate is not sent, because it could extend a TTL.
+    fn accept(&mut self, saved: &SavedJob, plan: &AddJob, facts: &mut QueueFacts, has_predecessor: bool) -> bool {
+        let is_deferred = self.superseded.get(&saved.number).copied();
+        let later = if is_deferred == Some(true) { "deferred add" } else { "job" };
+        let has_later_job = format!("A later {later} of this change has the same key. {OLDER_PAYLOAD}");
+        // The last add wins if it has `replace`, or was deferred so that the last payload would run.
+        if !self.is_single && is_deferred.is_some_and(|is_deferred| is_deferred || plan.prediction.add.dedup.replace) {
+            self.skipped.add(later, saved, has_later_job);
+            return false;
+        }
+        if !plan.prediction.decision.creates_work() && !has_predecessor {
+            self.skipped.add("duplicate", saved, format!("{} {STILL_HELD}", predicted_sentences(&plan.prediction)));
+            return false;
+        }
+        if let Err(conflict) = facts.reservations.reserve(saved, plan, has_predecessor) {
+            let advise = |reason| format!("{reason}: on the Removed tab, or with `{}`.", text::selection(saved));
+            match conflict {
+                Conflict::LaterKey => self.skipped.add(later, saved, has_later_job),
+                Conflict::EarlierKey => self.skipped.add(SAME_KEY, saved, advise(SAME_KEY)),
+                Conflict::Id => self.skipped.add(SAME_ID, saved, advise(SAME_ID)),
+            }
+            return false;
+        }
+        if self.is_single && is_deferred.is_some() {
+            let warning = format!("The same change removed a later {later} with this key. {IS_OLDER}");
+            self.warnings.add(later, saved, warning);
+        }
+        facts.accepts_adds = true;
+        true
+    }
+
+    async fn record_prediction(
         &mut self,
         backend: &Guarded,
         saved: &SavedJob,
         plan: &AddJob,
-        facts: &mut QueueFacts,
-    ) -> Result<bool> {
-        // The last add wins if it has `replace`, or was deferred so that the last payload would run.
-        let is_deferred = self.superseded.get(&saved.number).copied();
-        let later = match is_deferred {
-            Some(true) => Some("deferred add"),
-            Some(false) if plan.prediction.add.dedup.replace => Some("job"),
-            _ => None,
-        };
-        if !self.is_single
-            && let Some(later) = later
-        {
-            self.skipped.add(later, saved, format!("A later {later} of this change has the same key. {OLDER_PAYLOAD}"));
-            return Ok(false);
-        }
-        if !plan.prediction.decision.creates_work() {
-            self.skipped.add("duplicate", saved, format!("{} {STILL_HELD}", predicted_sentences(&plan.prediction)));
-            return Ok(false);
-        }
-        if let Err(conflict) = facts.reserve(plan) {
-            let reason = format!("{conflict}: on the Removed tab, or with `{}`.", text::selection(saved));
-            self.skipped.add(conflict, saved, reason);
-            return Ok(false);
-        }
-        if let Some(later) = later {
-            self.warnings.add(
-                later,
-                saved,
-                format!("The same change removed a later {later} with this key. {IS_OLDER}"),
-            );
-        }
-        facts.accepts_adds = true;
+        has_predecessor: bool,
+    ) -> Result<()> {
         self.prediction.get_or_insert_with(|| predicted_sentences(&plan.prediction));
         let mut earlier_job =
             if plan.prediction.held.is_none() { unfinished_owner(backend, saved).await? } else { None };
@@ -373,7 +341,7 @@ impl BringBack {
             self.warnings.add("unchecked ID", saved, warning);
         }
         // The search for a twin reads the queue, so only the first job gets one.
-        if self.steps.is_empty() || !plan.prediction.losses.is_empty() {
+        if (self.steps.is_empty() && !has_predecessor) || !plan.prediction.losses.is_empty() {
             let mut found = Warnings::read(backend, plan, true).await?;
             // For a deferred add, "would run twice" is wrong, because the other job has an earlier payload.
             if saved.copy.is_deferred_add && plan.prediction.held.is_none() && found.twin_id.is_some() {
@@ -393,7 +361,7 @@ impl BringBack {
         if let Some(id) = earlier_job {
             self.warnings.add("former owner", saved, text::no_longer_deferred(&id));
         }
-        Ok(true)
+        Ok(())
     }
 
     /// Returns the number of adds.

@@ -1,6 +1,7 @@
 //! Finds the saved copies of removed jobs, and adds them again (docs/removed-jobs.md).
 
 mod bring_back;
+mod cautions;
 mod erase;
 mod local;
 mod missing;
@@ -8,6 +9,7 @@ mod original_adds;
 mod presence;
 mod progress;
 mod repetition;
+mod reservations;
 mod send;
 pub mod text;
 

@@ -7,7 +7,10 @@ use crate::adds::{self, AddReport};
 use onceover_backend::budget::{Backoff, time_limit};
 use onceover_backend::interrupt::cancelable;
 use onceover_backend::saved::{CopyStore, deferred_id};
-use onceover_backend::{AddEdits, AddRequest, Backend, Decision, Error, ErrorKind, Instant, Job, QueueName, Result};
+use onceover_backend::{
+    AddEdits, AddRequest, Backend, Decision, Error, ErrorKind, Guarded, Instant, Job, Outcome, QueueName, ReleaseKeys,
+    Result,
+};
 use onceover_views::text::words::code;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -27,6 +30,8 @@ pub(super) struct Step {
     pub seq: Option<u64>,
     /// The add that had replayed that add at the time of the preview.
     pub logged_replay: Option<u64>,
+    /// See [`Reservations::predecessor`](super::reservations::Reservations::predecessor).
+    pub predecessor: Option<i64>,
     /// See [`BringBack::recheck`](super::BringBack::recheck).
     pub is_outdated: bool,
 }
@@ -98,6 +103,21 @@ async fn is_back_meanwhile(copies: &Copies, step: &Step) -> Result<bool> {
     }
 }
 
+/// Releases a key only from the job that the copy `number` has come back as. If the key stays held, the next add is skipped.
+async fn release_key_of(copies: &Copies, backend: &Guarded, number: i64) -> Result<()> {
+    let Some(saved) = copies.get(number)? else { return Ok(()) };
+    let (Some(name), Some(job)) = (&saved.copy.job.key, &saved.replayed_as) else { return Ok(()) };
+    let queue = backend.queue_of_copy(&saved.copy.job.queue).to_string();
+    let Some(key) = backend.prepare_step(backend.key(&queue, name)).await? else { return Ok(()) };
+    let Some(owner) = key.owner.as_ref().filter(|owner| owner.id == *job) else { return Ok(()) };
+    let is_other_job = saved.replay_added_at.zip(owner.added_at).is_some_and(|(ours, theirs)| ours != theirs);
+    if is_other_job || key.has_deferred_add {
+        return Ok(());
+    }
+    let outcomes = backend.release(backend.plan(ReleaseKeys { keys: vec![key], drop_deferred: false })).await?;
+    outcomes.first().and_then(Outcome::error).map_or(Ok(()), Err)
+}
+
 async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionError> {
     let refused = |reason: &str| ActionError::Refused(reason.to_owned());
     let saved = copies.get(step.number)?.filter(|saved| saved.change == step.change);
@@ -106,6 +126,9 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
         return Err(refused(OVERTAKEN));
     }
     let backend = copies.backend(&saved.copy.job.queue)?;
+    if let Some(predecessor) = step.predecessor.filter(|_| !step.is_outdated) {
+        release_key_of(copies, backend, predecessor).await?;
+    }
     // A request for Redis has the due time itself, which a deferred add does not have yet.
     let needs_delay =
         saved.copy.is_deferred_add || (saved.copy.job.runs_at.is_some() && !backend.system().is_on_redis());

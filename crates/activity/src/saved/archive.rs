@@ -22,16 +22,17 @@ const UNSAVED_IDS_MAX: usize = 20;
 
 /// An error ends the whole transaction, so `OR FAIL` spares SQLite a journal for each statement.
 const INSERT: &str = "INSERT OR FAIL INTO jobs (queue, change, saved_at, removed_at, position, rank, id, state, is_deferred, tie, attempts,
-  priority, added_at, runs_at, started_at, finished_at, key, name, options, error, data, packed, is_bullmq, owner)
+  priority, added_at, runs_at, started_at, finished_at, key, name, options, error, data, packed, is_bullmq, owner, stalls)
   VALUES ";
 /// All rows of a statement share its first four parameters.
-const ROW: &str = "(?1, ?2, ?3, ?4, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+const ROW: &str = "(?1, ?2, ?3, ?4, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
 /// A statement for each row would take twice as long.
 const ROWS_PER_INSERT: usize = 50;
 
 /// The copy keeps its number, and with it its place and the status of its removal.
 const AMEND: &str = "UPDATE jobs SET queue = ?, state = ?, tie = ?, attempts = ?, priority = ?, added_at = ?, runs_at = ?, started_at = ?,
-  finished_at = ?, key = ?, name = ?, options = ?, error = ?, data = ?, packed = ? WHERE queue = ? AND id = ? AND change = ? AND added_at IS ?";
+  finished_at = ?, key = ?, name = ?, options = ?, error = ?, data = ?, packed = ?, stalls = ?
+  WHERE queue = ? AND id = ? AND change = ? AND added_at IS ?";
 
 /// One server's saved jobs, opened for one command or request.
 pub struct Archive {
@@ -227,7 +228,8 @@ impl Archive {
                 job.data.known_text(),
                 copy.packed.as_deref(),
                 copy.is_bullmq,
-                copy.owner
+                copy.owner,
+                job.links.stalls.cast_signed()
             ])?;
         }
         let rows = i64::try_from(insert.raw_execute()?)?;
@@ -258,6 +260,7 @@ impl Archive {
                 job.error.as_ref().and_then(Content::text),
                 job.data.known_text(),
                 copy.packed.as_deref(),
+                job.links.stalls.cast_signed(),
                 self.queue_number(&transaction, &old.queue)?,
                 old.id,
                 self.change,
@@ -283,6 +286,7 @@ impl Archive {
 /// Returns the values by which a change's copies are sorted before they are added again. `sequence` counts them as they are saved.
 fn replay_order(copy: &JobCopy, order: ListOrder, sequence: i64) -> (i64, i64) {
     match (copy.job.state, order) {
+        _ if copy.is_in_group => (copy.job.added_at.unwrap_or(0), copy.rank.unwrap_or(sequence)),
         (JobState::Waiting, ListOrder::NextFirst | ListOrder::NextLast) if !copy.is_deferred_add => {
             // A `lifo` job goes to the front, so the one that runs next is added last.
             let is_reversed = copy.is_lifo != (order == ListOrder::NextLast);

@@ -47,11 +47,12 @@ CREATE TABLE IF NOT EXISTS unconfirmed (low INTEGER PRIMARY KEY, high INTEGER NO
 ";
 
 /// Each entry upgrades the format with its index to the next one.
-const MIGRATIONS: [&str; 4] = [
+const MIGRATIONS: [&str; 5] = [
     "ALTER TABLE jobs ADD is_bullmq INTEGER NOT NULL DEFAULT 0; PRAGMA user_version = 1",
     "ALTER TABLE jobs ADD replay_added_at INTEGER; PRAGMA user_version = 2",
     "CREATE TABLE unsaved (change TEXT PRIMARY KEY, jobs INTEGER NOT NULL) WITHOUT ROWID; PRAGMA user_version = 3",
     "ALTER TABLE jobs ADD owner TEXT; PRAGMA user_version = 4",
+    "ALTER TABLE jobs ADD stalls INTEGER NOT NULL DEFAULT 0; PRAGMA user_version = 5",
 ];
 
 pub(super) type Fallible<T> = Result<T, Box<dyn std::error::Error>>;

@@ -15,7 +15,7 @@ const PAGE_ROWS_MAX: usize = 200;
 const UNSETTLED: &str = "status IN ('sent', 'present')";
 /// The columns after the number, queue, change and status.
 const COLUMNS: &str = "replays, replayed_as, id, name, state, key, attempts, priority, added_at, runs_at,
-  started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred, is_bullmq, replay_added_at, owner";
+  started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred, is_bullmq, replay_added_at, owner, stalls";
 
 /// A queue that has copies. It appears once for each address and start of its server.
 #[derive(Clone, Debug)]
@@ -133,7 +133,7 @@ impl Selection {
     fn parse(&self, row: &Row<'_>) -> Fallible<SavedJob> {
         let number: i64 = row.get(1)?;
         let queue = self.queues.iter().find(|queue| queue.number == number).ok_or("a copy has no queue")?;
-        let job = Job {
+        let mut job = Job {
             queue: queue.name.clone(),
             id: row.get(6)?,
             name: row.get(7)?,
@@ -150,6 +150,7 @@ impl Selection {
             data: Content::Loaded(row.get(18)?),
             ..Job::default()
         };
+        job.links.stalls = row.get::<_, i64>(26)?.unsigned_abs();
         let copy = JobCopy {
             job,
             options: row.get(19)?,

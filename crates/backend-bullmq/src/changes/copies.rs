@@ -22,7 +22,8 @@ use redis::{Pipeline, Value, cmd};
 use serde_json::Value as Json;
 
 const REQUEST_FIELDS: [&str; 3] = ["name", "opts", "data"];
-const SHORT_FIELDS: [&str; 6] = ["deid", "attemptsMade", "priority", "parentKey", "rjk", "gid"];
+const SHORT_FIELDS: [&str; 8] =
+    ["deid", "attemptsMade", "priority", "parentKey", "rjk", "gid", "stc", "stalledCounter"];
 const LONG_FIELDS: [&str; 4] = ["name", "opts", "data", "failedReason"];
 /// Fewer jobs are read without a script, which a read-only user may not run.
 const SCRIPT_JOBS_MIN: usize = 40;
@@ -202,7 +203,9 @@ fn parse(keyspace: &Keyspace, listed: &Job, score: Option<&str>, mut record: Rec
     let runs_at = delayed_score.and_then(delayed_until);
     // See `matches_copy` in `scripts/unchanged.lua`.
     let version = format!("{} {}", version_of(&record), delayed_score.unwrap_or_default());
-    let job = Job { name, ..row(keyspace, &listed.id, listed.state, runs_at, &mut record) };
+    let mut job = Job { name, ..row(keyspace, &listed.id, listed.state, runs_at, &mut record) };
+    let stalls = record.text("stc").or_else(|| record.text("stalledCounter"));
+    job.links.stalls = stalls.and_then(|stalls| stalls.parse().ok()).unwrap_or(0);
     let (queued_at, rank) = match score.and_then(|score| score.parse::<f64>().ok()) {
         // The score also reflects a promotion, or a new delay or priority.
         Some(score) => (runs_at.unwrap_or(0), Some(score as i64)),

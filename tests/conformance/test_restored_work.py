@@ -1,0 +1,130 @@
+"""After an undo, a worker gets the same work as if nothing had been removed, or the preview says how it differs."""
+import re
+import shlex
+import time
+
+import pytest
+
+from conformance.drivers import HOUR, TOKEN
+from conformance.test_saved_jobs import SERVERS, confirm, in_queue, on, rows, run
+from kit.assertions import contains, until
+
+pytestmark = pytest.mark.usefixtures("shared_files")
+
+
+def remove_all(t, *states):
+    """Returns the command that undoes the removal."""
+    output = run(*in_queue(t, "remove", "--all", "--yes", *(f"--state={state}" for state in states))).stderr
+    return [*shlex.split(re.search(r"onceoverd (replay .*--change.*)", output)[1]), "--yes"]
+
+
+def bring_back(command, code=0):
+    return " ".join(run(*command, code=code, AUTH_TOKENS=TOKEN, REDISCLI_AUTH=TOKEN).stderr.split())
+
+
+def work(t, jobs):
+    """Runs the queue's jobs, of which there must be this many, and returns their numbers."""
+    done = []
+    for _ in range(jobs):
+        job = t.server.take("q")
+        done.append(t.server.data("q", job)["n"])
+        t.server.complete("q", job)
+    assert rows(*in_queue(t, "jobs", "--state", "waiting")) == []
+    return done
+
+
+def add_throttled(t, *states):
+    """Adds jobs with one key, as a throttle does during a backlog, and returns the first. A release stands in for the end of each TTL."""
+    jobs = []
+    for number, state in enumerate(states):
+        jobs.append(t.server.add_in_state("q", state, data={"n": number}, key="k", ttl=HOUR))
+        t.server.release("q", "k")
+        time.sleep(0.002)
+    return jobs[0]
+
+
+@on(*SERVERS)
+@pytest.mark.parametrize("state", ["waiting", "failed"])
+def test_all_jobs_with_one_throttle_key_come_back(t, state):
+    add_throttled(t, state, state, state)
+    output = bring_back(remove_all(t, state))
+    contains(output, "Brought back 3 jobs", "releases the key", "takes its key with a new TTL")
+    assert t.server.data("q", t.server.owner("q", "k")) == {"n": 2}
+    assert work(t, 3) == [0, 1, 2]
+
+
+@on(*SERVERS)
+def test_an_undo_in_the_ui_continues_with_a_throttle_keys_other_jobs(t):
+    first = add_throttled(t, "waiting", "waiting", "waiting")
+    command = remove_all(t, "waiting")
+    contains(bring_back([*command, "--removed", first]), "removed a later job with this key")
+    t.at = t.rpc("openPlace", address=t.address)["address"]
+    t.change("allowChanges", allowed=True)
+    contains(confirm(t, "bringBack", id=command[command.index("--change") + 1])["message"], "Brought back 2 jobs")
+    assert work(t, 3) == [0, 1, 2]
+
+
+@on(*SERVERS)
+def test_a_throttle_key_is_never_taken_from_the_programs_job(t):
+    first = add_throttled(t, "waiting", "waiting")
+    command = remove_all(t, "waiting")
+    bring_back([*command, "--removed", first])
+    t.server.release("q", "k")
+    owner = t.server.add("q", {"n": 9}, key="k", ttl=HOUR)
+    contains(bring_back(command, code=3), "The copy is kept")
+    assert (t.server.owner("q", "k"), work(t, 2)) == (owner, [0, 9])
+
+
+@on(*SERVERS)
+def test_a_failed_job_does_not_run_after_a_later_job_with_its_key(t):
+    add_throttled(t, "failed", "waiting")
+    command = remove_all(t, "failed", "waiting")
+    contains(bring_back(command, code=3), "A later job of this change has the same key")
+    t.server.release("q", "k")
+    contains(bring_back(command, code=3), "A later job of this change has the same key")
+    assert work(t, 1) == [1]
+
+
+@on("bullmq", "bull")
+@pytest.mark.parametrize("jobs", [2, 45], ids=["commands", "script"])
+def test_a_stalled_job_may_have_succeeded(t, server, jobs):
+    stalled, *_ = [t.server.add("q", delay=HOUR) for _ in range(jobs)]
+    t.server.redis("HSET", f"bull:q:{stalled}", "stalledCounter" if server[1] == "bull4" else "stc", 1)
+    contains(bring_back(remove_all(t, "delayed")), f"Job `{stalled}`: The job had stalled")
+
+
+@on("bunqueue", "onceover")
+def test_a_bunqueue_job_whose_lock_expired_may_have_succeeded(t):
+    stalled = t.server.wire.call("PUSH", queue="q", data={}, maxAttempts=1)["id"]
+    t.server.wire.call("PULL", queue="q", owner="worker", lockTtl=1)
+    until("the lock expires", lambda: t.server.state("q", stalled) == "failed")
+    t.server.add_in_state("q", "failed")
+    contains(bring_back(remove_all(t, "failed")), f"Job `{stalled}`: The job had stalled")
+
+
+@on("bunqueue", "onceover")
+def test_an_expired_ttl_gets_a_warning(t):
+    add = {"queue": "q", "data": {}, "maxAttempts": 1}
+    expired = t.server.wire.call("PUSH", **add, ttl=1000)["id"]
+    t.server.wire.call("Discard", id=expired)
+    t.server.wire.call("PUSH", **add, ttl=HOUR)
+    command = remove_all(t, "failed", "waiting")
+    time.sleep(1.1)
+    contains(bring_back(command), f"Job `{expired}`: The job's `ttl` has expired")
+
+
+@on("bunqueue")
+def test_a_group_keeps_its_order_although_its_first_job_was_delayed(t):
+    first = t.server.add("q", {"n": 0}, groupId="g", delay=300)
+    for number in (1, 2):
+        t.server.add("q", {"n": number}, groupId="g")
+    until("the first job is due", lambda: t.server.state("q", first) == "waiting")
+    assert "same millisecond" not in bring_back(remove_all(t, "waiting"))
+    assert work(t, 3) == [0, 1, 2]
+
+
+@on("bunqueue")
+def test_a_groups_unknown_order_gets_a_warning(t):
+    add = {"data": {}, "groupId": "g", "timestamp": time.time() // 0.001}
+    t.server.wire.call("PUSHB", queue="q", jobs=[{**add, "customId": name} for name in ("open", "close")])
+    contains(bring_back(remove_all(t, "waiting")), "their order is unknown")
