@@ -111,6 +111,8 @@ pub struct Outage {
 #[derive(Clone, Debug, Default)]
 pub struct Scan {
     number: u32,
+    /// By the server's clock.
+    started_at: i64,
     pub scanned: u64,
     pub total: Option<u64>,
     pub is_done: bool,
@@ -154,6 +156,8 @@ pub struct Cache {
     /// Number of adds received live.
     pub adds: u64,
     pub scan: Scan,
+    /// When the last finished scan started. A key that a later add has taken can be missing. Unset on the local server, which reports changes.
+    pub scanned_at: Option<i64>,
     pub capture_until: Option<Instant>,
     /// Why live capture stopped early.
     pub capture_error: Option<String>,
@@ -229,7 +233,7 @@ impl Cache {
     }
 
     pub fn begin_scan(&mut self) {
-        self.scan = Scan { number: self.scan.number + 1, ..Scan::default() };
+        self.scan = Scan { number: self.scan.number + 1, started_at: self.now(), ..Scan::default() };
         self.limits.begin_scan();
     }
 
@@ -244,6 +248,7 @@ impl Cache {
             self.limits.complete_scan();
         }
         (self.scan.is_done, self.scan.note) = (true, note);
+        self.scanned_at = self.index.is_none().then_some(self.scan.started_at);
         self.revision += 1;
     }
 

@@ -336,11 +336,13 @@ impl Cache {
         let held = held.as_deref();
         let owner = held.and_then(|key| key.owner.as_ref());
         let is_owner = owner.is_some_and(|owner| owner.id == job.id);
+        let read_at = self.scanned_at.map(|scanned_at| held.map_or(scanned_at, |key| key.read_at));
+        let is_newer = !is_owner && read_at.is_some() && job.added_at >= read_at;
         JobKey {
             key: key.to_owned(),
             held: is_owner,
-            is_unknown: held.is_none() && job.state.is_unfinished() && self.may_lack_keys(),
-            holder_id: owner.filter(|_| !is_owner).map(|owner| self.names.ids.job(&job.queue, &owner.id)),
+            is_unknown: is_newer || (held.is_none() && job.state.is_unfinished() && self.may_lack_keys()),
+            holder_id: owner.filter(|_| !is_owner && !is_newer).map(|owner| self.names.ids.job(&job.queue, &owner.id)),
             ttl_ms: owner.filter(|_| is_owner).and_then(ttl_ms),
             expires_at: held.filter(|_| is_owner).and_then(Key::expires_at),
             strategy: owner.filter(|_| is_owner).and_then(strategy),

@@ -152,3 +152,17 @@ fn a_key_is_not_called_free_before_the_first_scan_has_ended() {
     cache.record_omissions(crate::omissions::Source::Keys, Vec::new());
     assert!(!is_unknown(&cache));
 }
+
+#[test]
+fn the_key_of_a_job_that_is_newer_than_the_last_scan_is_unknown() {
+    let mut cache = Cache::default();
+    cache.record_response(100_000);
+    cache.begin_scan();
+    cache.record_omissions(crate::omissions::Source::Keys, Vec::new());
+    cache.end_scan(None);
+    for (added_at, is_unknown) in [(0, false), (200_000, true)] {
+        let key = Some("user:42".to_owned());
+        let waiting = Job { key, added_at: Some(added_at), ..job("1", JobState::Waiting, "{}").job };
+        assert_eq!(cache.job_row(&waiting, &Value::Null).key.unwrap().is_unknown, is_unknown);
+    }
+}

@@ -19,7 +19,7 @@ pub fn refusal(detail: &JobDetail) -> Option<String> {
 
 pub async fn preview(connection: &Connection, selection: JobSelection) -> Result<JobsPreview, ApiError> {
     let detail = match &selection {
-        JobSelection::Ids { ids } if ids.len() == 1 => read_with_runs(connection, &ids[0]).await?,
+        JobSelection::Ids { ids, .. } if ids.len() == 1 => read_with_runs(connection, &ids[0]).await?,
         _ => return Err(bad_request("jobs: a requeue takes one job ID")),
     };
     if let Some(reason) = refusal(&detail) {

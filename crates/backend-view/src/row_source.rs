@@ -7,7 +7,7 @@ use crate::job::read;
 use crate::jobs::{backend_query, missing_jobs_note, parse_filter};
 use crate::keys::parse_query;
 use onceover_actions::ui::queues::CleanPlan;
-use onceover_actions::ui::{Applied, FoundJobs, FoundKey, FoundKeys, Plans, RowSource, Snapshot};
+use onceover_actions::ui::{Applied, FoundJobs, FoundKey, FoundKeys, KeyCount, Plans, RowSource, Snapshot};
 use onceover_actions::{Report, SkipReason};
 use onceover_backend::{
     Backend, Cleanup, Error, ErrorKind, Guarded, Instant, Job, Key, Owner, Queue, QueueName, Verdict, async_trait,
@@ -139,10 +139,19 @@ impl RowSource for Connection {
         Ok(FoundJobs { missing: missing_jobs_note(&pages.omissions(), unsearched), ..matches })
     }
 
-    async fn count_owners(&self, jobs: Vec<&Job>) -> Result<u64, ApiError> {
+    async fn count_keys(&self, jobs: Vec<&Job>) -> Result<KeyCount, ApiError> {
         let cache = self.cache();
-        Ok(jobs.into_iter().filter(|job| cache.job_row(job, &Value::Null).key.is_some_and(|key| key.held)).count()
-            as u64)
+        let mut held = HashSet::new();
+        let mut unknown = HashSet::new();
+        for job in jobs {
+            let Some(key) = cache.job_row(job, &Value::Null).key else { continue };
+            if key.held {
+                held.insert((&job.queue, key.key));
+            } else if key.is_unknown {
+                unknown.insert((&job.queue, key.key));
+            }
+        }
+        Ok(KeyCount { held: held.len() as u64, unknown: unknown.difference(&held).count() as u64 })
     }
 
     async fn find_keys(&self, refs: &[KeyRef]) -> Result<Vec<FoundKey>, ApiError> {

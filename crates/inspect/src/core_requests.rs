@@ -44,7 +44,9 @@ impl Inspector {
             QueueQuery::JobsPreview { action: action @ (Action::Drain | Action::Obliterate), jobs } => {
                 Reply::JobsPreview(ui::purge::preview(self.rows()?, action, jobs).await?)
             }
-            QueueQuery::JobsPreview { action: Action::Fail, jobs: JobSelection::Ids { mut ids } } if ids.len() == 1 => {
+            QueueQuery::JobsPreview { action: Action::Fail, jobs: JobSelection::Ids { mut ids, .. } }
+                if ids.len() == 1 =>
+            {
                 Reply::JobsPreview(single_job::preview_failure(self.rows()?, ids.remove(0)).await?)
             }
             QueueQuery::JobsPreview { action, jobs } => {

@@ -133,12 +133,12 @@ impl Inspector {
     ) -> Result<Vec<(QueueSystem, JobSelection)>, ApiError> {
         let server = self.local_server()?;
         let systems = match jobs {
-            JobSelection::Ids { ids } => {
+            JobSelection::Ids { ids, created_at } => {
                 return Ok(server
                     .group_jobs(ids)
                     .await?
                     .into_iter()
-                    .map(|(system, ids)| (system, JobSelection::Ids { ids }))
+                    .map(|(system, ids)| (system, JobSelection::Ids { ids, created_at: created_at.clone() }))
                     .collect());
             }
             JobSelection::Matching { queue: Some(ref mut queue), .. } => {

@@ -7,7 +7,7 @@ export type JobKey = { key: string,
  */
 held: boolean, 
 /**
- * Whether some keys have not been read, so that the job may own the key although `held` is false.
+ * Whether the key has not been read since the job was added, so that the job may own it although `held` is false.
  */
 isUnknown: boolean, 
 /**

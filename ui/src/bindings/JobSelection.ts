@@ -5,4 +5,8 @@ import type { JobState } from "./JobState";
 /**
  * The jobs that a bulk action applies to, at most 10,000.
  */
-export type JobSelection = { "by": "ids", ids: Array<string>, } | { "by": "matching", queue: string | null, state: JobState | null, filter: string, exactly: ExactMatch | null, };
+export type JobSelection = { "by": "ids", ids: Array<string>, 
+/**
+ * The creation time of each job that the user saw, by its ID. A job with another time has reused that ID, and is not selected.
+ */
+createdAt?: { [key in string]: number }, } | { "by": "matching", queue: string | null, state: JobState | null, filter: string, exactly: ExactMatch | null, };

@@ -18,7 +18,11 @@ possible: number, counts: JobCounts,
 /**
  * The number of jobs that hold a key.
  */
-keys: number, sample: Array<JobRow>, 
+keys: number, 
+/**
+ * The number of further keys that the jobs may hold. See [`JobKey::is_unknown`].
+ */
+unknownKeys?: number, sample: Array<JobRow>, 
 /**
  * What the action does to other work, which jobs it skips, and whether more jobs match than it can change.
  */

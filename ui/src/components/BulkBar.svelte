@@ -45,7 +45,12 @@
       </span>{/if}
   </span>
   {#if !selection.all && (total > selection.rows.length || !selection.counted)}
-    <button class="link num" type="button" data-testid="{testid}.bulk.all" onclick={() => selection.setAll(rows, total)}>
+    <button
+      class="link num"
+      type="button"
+      data-testid="{testid}.bulk.all"
+      onclick={() => selection.setAll(rows, total)}
+    >
       Select all{selection.counted ? ` ${count(total)}` : ''} matches
     </button>
   {/if}

@@ -292,9 +292,10 @@
     const index = Number(target.closest<HTMLElement>('[data-index]')?.dataset.index);
     const row = p.rows[index];
     if (!row) return;
-    const isToggle = event.ctrlKey || event.metaKey || target.closest('[data-check]');
-    if (p.selection && event.shiftKey) p.selection.range(p.rows, row);
-    else if (p.selection && isToggle) p.selection.toggle(p.rows, row);
+    const isCheckbox = target.closest('[data-check]') !== null;
+    if (p.selection && event.shiftKey && isCheckbox) p.selection.toggleRange(p.rows, row);
+    else if (p.selection && event.shiftKey) p.selection.range(p.rows, row);
+    else if (p.selection && (event.ctrlKey || event.metaKey || isCheckbox)) p.selection.toggle(p.rows, row);
     else if (!target.closest('button, a')) p.onopen?.(row, true);
     activate(index);
   }
@@ -381,6 +382,7 @@
       onsort={p.onsort}
       choice={p.choice}
       {checked}
+      stale={p.stale}
       oncheck={() => (checked === 'none' ? p.selection?.setAll(p.rows, p.total) : p.selection?.clear())}
     />
   {/if}

@@ -108,7 +108,6 @@
   const choice = new ColumnChoice(screen);
 
   const TICK_MS = 1000;
-  const LATE_MS = 150;
   let table = $state<ReturnType<typeof DataTable<Row>>>();
   let view = $state.raw({ first: 0, last: 30 });
   let hold = $state<Hold>('no');
@@ -118,8 +117,6 @@
   let newer = $state(0);
   /** Whether the rows still answer the previous query. Bulk actions wait for the new rows. */
   let isStale = $state(true);
-  /** Whether the new rows are late, so that the previous query's empty state would be taken for the result. */
-  let isLate = $state(false);
 
   const params = $derived(route.place.params);
   const chipParam = $derived(p.chipParam ?? 'chip');
@@ -157,13 +154,6 @@
   });
 
   $effect(() => () => p.pager.end());
-
-  $effect(() => {
-    isLate = false;
-    if (!isStale) return;
-    const timer = setTimeout(() => (isLate = true), LATE_MS);
-    return () => clearTimeout(timer);
-  });
 
   $effect(() => {
     selection.counted = p.counted ?? true;
@@ -348,7 +338,7 @@
       actions={p.actions}
       selection={p.actions.some((action) => action.bulk) ? selection : undefined}
       {choice}
-      ready={((p.pager.ready || filterError !== null) && !isLate) || !live.connected}
+      ready={((p.pager.ready || filterError !== null) && !isStale) || !live.connected}
       stale={isStale}
       {open}
       extraHeight={p.extraHeight}

@@ -16,8 +16,10 @@
     /** State of the box over the rows' boxes; absent without selection. */
     checked?: 'none' | 'some' | 'all' | undefined;
     oncheck?: () => void;
+    /** Whether the rows still answer the previous query. */
+    stale?: boolean | undefined;
   }
-  let { columns, width, sort, reverse = false, onsort, choice, checked, oncheck }: Props = $props();
+  let { columns, width, sort, reverse = false, onsort, choice, checked, oncheck, stale = false }: Props = $props();
 
   let dragged = $state.raw<{ column: SizedColumn; startX: number; startWidth: number } | null>(null);
 
@@ -43,6 +45,7 @@
         aria-label="Select all matching rows"
         title="Select all matching rows"
         data-testid="table.checkAll"
+        disabled={stale}
         onclick={() => oncheck?.()}
       >
         <span class={['check', { on: checked !== 'none' }]}>

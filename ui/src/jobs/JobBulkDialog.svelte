@@ -84,7 +84,8 @@
       {:else if bulk.action === 'promote'}The jobs run as soon as a worker is available.
       {:else}
         The jobs' payloads and results will be deleted. <CopiesNote note={seen.copies} />
-        {#if seen.keys > 0}{plural(seen.keys, 'key')} will be released.{/if}
+        {#if seen.unknownKeys}Up to {plural(seen.keys + seen.unknownKeys, 'key')} will be released.
+        {:else if seen.keys > 0}{plural(seen.keys, 'key')} will be released.{/if}
       {/if}
     </p>
     {#if bulk.action === 'retry' && possible > 0 && seen.counts.completed > 0}

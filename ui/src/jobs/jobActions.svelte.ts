@@ -60,15 +60,21 @@ export function matching(): JobSelection {
   };
 }
 
+/** Selects these jobs, and no later job that reuses one of their IDs. */
+export function byIds(rows: Pick<JobRow, 'id' | 'createdAt'>[]): JobSelection {
+  const times = rows.flatMap(({ id, createdAt }) => (createdAt === null ? [] : [[id, createdAt] as const]));
+  return { by: 'ids', ids: rows.map((row) => row.id), createdAt: Object.fromEntries(times) };
+}
+
 function many(action: Action, label: (count: string) => string): NonNullable<RowAction<JobRow>['bulk']> {
   return {
     label,
     run: (selection) => {
       if (selection.all) return askForMany(action, matching());
       // A job that exists can have the ID of a removed one.
-      const ids = selection.rows.filter((row) => !row.removed).map((row) => row.id);
-      if (ids.length === 0) return void toasts.error('The selected jobs have already been removed.');
-      askForMany(action, { by: 'ids', ids }, ids.length < selection.rows.length ? 'Removed jobs are left out.' : null);
+      const rows = selection.rows.filter((row) => !row.removed);
+      if (rows.length === 0) return void toasts.error('The selected jobs have already been removed.');
+      askForMany(action, byIds(rows), rows.length < selection.rows.length ? 'Removed jobs are left out.' : null);
     },
   };
 }

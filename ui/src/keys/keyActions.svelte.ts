@@ -7,7 +7,7 @@ import type { KeysChip } from '../bindings/KeysChip';
 import type { KeysPage } from '../bindings/KeysPage';
 import type { KeySelection } from '../bindings/KeySelection';
 import { replayAdd } from '../composer/replay';
-import { askForMany } from '../jobs/jobActions.svelte';
+import { askForMany, byIds } from '../jobs/jobActions.svelte';
 import { jobChangeAction, previewJobChange, type JobChangeId } from '../jobs/jobChanges';
 import { copyText } from '../lib/actions';
 import { supports } from '../lib/capabilities';
@@ -80,25 +80,26 @@ const JOBS_MAX = 10_000;
 const PAGE_ROWS = 200;
 
 /** Jobs are not found by whether their id is a custom one, so all that match are read first. */
-async function jobIds(selection: Selection<KeyRow>): Promise<{ ids: string[]; more: boolean }> {
-  if (!selection.all) return { ids: selection.rows.map((row) => row.ownerId), more: false };
+async function jobIdRows(selection: Selection<KeyRow>): Promise<{ rows: KeyRow[]; more: boolean }> {
+  if (!selection.all) return { rows: selection.rows, more: false };
   const filter = listFilter();
-  const ids: string[] = [];
+  const rows: KeyRow[] = [];
   let after: string | null = null;
   do {
     const query = { filter, chip: 'jobIds', sort: 'attention', reverse: false, after, limit: PAGE_ROWS } as const;
     const page: KeysPage = await ask({ type: 'keys', ...query });
-    ids.push(...page.rows.map((row) => row.ownerId));
+    rows.push(...page.rows);
     after = page.next;
-  } while (after !== null && ids.length < JOBS_MAX);
-  return { ids: ids.slice(0, JOBS_MAX), more: after !== null || ids.length > JOBS_MAX };
+  } while (after !== null && rows.length < JOBS_MAX);
+  return { rows: rows.slice(0, JOBS_MAX), more: after !== null || rows.length > JOBS_MAX };
 }
 
 async function removeMany(selection: Selection<KeyRow>) {
   try {
-    const { ids, more } = await jobIds(selection);
+    const { rows, more } = await jobIdRows(selection);
     const note = more ? `Too many jobs match. Only the first ${count(JOBS_MAX)} are included.` : null;
-    askForMany('remove', { by: 'ids', ids }, note);
+    const jobs = rows.map((row) => ({ id: row.ownerId, createdAt: isJobId(row) ? row.registeredAt : null }));
+    askForMany('remove', byIds(jobs), note);
   } catch (reason) {
     toasts.error(reason instanceof Error ? reason.message : String(reason));
   }

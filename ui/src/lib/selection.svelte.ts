@@ -48,11 +48,29 @@ export class Selection<Row> {
 
   /** Selects from where the last choice was made to `row`. */
   range(rows: Row[], row: Row): void {
+    this.set(this.span(rows, row));
+  }
+
+  /** Gives the rows from the last choice to `row` the opposite of its state, and leaves the other rows as they are. */
+  toggleRange(rows: Row[], row: Row): void {
+    if (this.all) this.set(rows);
+    const isSelected = this.has(this.keyOf(row));
+    const next = new Map(this.chosen);
+    for (const other of this.span(rows, row)) {
+      if (isSelected) next.delete(this.keyOf(other));
+      else next.set(this.keyOf(other), other);
+    }
+    this.chosen = next;
+    this.anchor = this.keyOf(row);
+  }
+
+  /** Returns the rows from the last choice to `row`, and makes `row` the last choice if there is none. */
+  private span(rows: Row[], row: Row): Row[] {
     const to = rows.indexOf(row);
     const anchored = rows.findIndex((other) => this.keyOf(other) === this.anchor);
     const from = anchored < 0 ? to : anchored;
     this.anchor = this.keyOf(rows[from]!);
-    this.set(rows.slice(Math.min(from, to), Math.max(from, to) + 1));
+    return rows.slice(Math.min(from, to), Math.max(from, to) + 1);
   }
 
   /** Selects these rows only; where a range starts stays. */

@@ -138,8 +138,9 @@ it('many jobs are removed only after a question, and those left alone are listed
   const verb = screen.getByTestId('jobs.bulk.dialog.confirm');
   expect(verb.textContent).toBe('Remove 1 job');
   await user.click(verb);
+  const createdAt = { [active.id]: active.createdAt, [waiting.id]: waiting.createdAt };
   expect(host.sent('bulkJobs')).toEqual([
-    { type: 'bulkJobs', action: 'remove', jobs: { by: 'ids', ids: [active.id, waiting.id] }, plan: 'p1' },
+    { type: 'bulkJobs', action: 'remove', jobs: { by: 'ids', ids: [active.id, waiting.id], createdAt }, plan: 'p1' },
   ]);
   const offer = await screen.findByTestId('toast.offer');
   await user.click(offer);
@@ -164,7 +165,7 @@ it('a shortcut applies to the selected rows, and not to the active row', async (
   screen.getByTestId('jobs.table').focus();
   await user.keyboard('{Home}{Delete}');
   await screen.findByTestId('jobs.bulk.dialog');
-  expect(host.sent('jobsPreview')).toEqual([
+  expect(host.sent('jobsPreview')).toMatchObject([
     { type: 'jobsPreview', action: 'remove', jobs: { by: 'ids', ids: [waiting.id] } },
   ]);
 });

@@ -70,16 +70,28 @@ it('never keeps a row selected that was unchecked after selecting all matches', 
   expect(screen.getByTestId('keys.bulk').textContent).toContain('3 selected');
 });
 
+it('changes a range of checkboxes with Shift, and keeps the other rows as they are', async () => {
+  const user = await openKeys();
+  await user.click(screen.getByTestId('table.checkAll'));
+  await user.click(screen.getAllByTestId('keys.check')[1]!);
+  await user.keyboard('{Shift>}');
+  await user.click(screen.getAllByTestId('keys.check')[2]!);
+  expect(selected()).toBe('ad');
+  await user.click(screen.getAllByTestId('keys.check')[1]!);
+  expect(selected()).toBe('abcd');
+});
+
 it('does not report an empty result while a search is still running', async () => {
   location.hash = '#/keys?q=first';
   host.handlers.keys = () => keysPage([], { hidden: 187 });
   render(App);
   await screen.findByText('No matching keys');
-  const search = Promise.withResolvers<KeysPage>();
-  host.handlers.keys = () => search.promise;
+  const responses: ((page: KeysPage) => void)[] = [];
+  host.handlers.keys = () => new Promise<KeysPage>((resolve) => responses.push(resolve));
   location.hash = '#/keys?q=second';
   await waitFor(() => expect(screen.queryByTestId('keys.empty')).toBeNull());
-  search.resolve(keysPage([], { hidden: 187 }));
+  expect(screen.getByTestId<HTMLButtonElement>('table.checkAll').disabled).toBe(true);
+  for (const respond of responses) respond(keysPage([], { hidden: 187 }));
   await screen.findByText('No matching keys');
 });
 

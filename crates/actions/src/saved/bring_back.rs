@@ -190,17 +190,7 @@ impl BringBack {
     ) -> Result<()> {
         let job = &saved.copy.job;
         if let Some(tie) = saved.copy.tie {
-            let mut reason = text::tie_refusal(tie);
-            // Only the first job's reason is shown.
-            if tie == Tie::Flow
-                && !self.skipped.0.contains_key(<&str>::from(tie))
-                && let Some(add) = facts.originals.find(job)
-                && let Ok(flow) = backend.plan_flow_replay(add.seq).await
-            {
-                let advice = format!("To send its whole flow again, use Replay flow on add #{} in the UI.", add.seq);
-                reason = format!("{reason} {}", redundant_flow_note(&flow).unwrap_or(advice));
-            }
-            self.skipped.add(tie.into(), saved, reason);
+            self.skip_tied(backend, saved, tie, facts).await;
             return Ok(());
         }
         let original = facts.originals.find(job);
@@ -265,6 +255,20 @@ impl BringBack {
         self.removed_at = self.removed_at.max(job.removed_at);
         self.steps.push(step);
         Ok(())
+    }
+
+    async fn skip_tied(&mut self, backend: &Guarded, saved: &SavedJob, tie: Tie, facts: &QueueFacts) {
+        let mut reason = text::tie_refusal(tie);
+        // Only the first job's reason is shown.
+        if tie == Tie::Flow
+            && !self.skipped.0.contains_key(<&str>::from(tie))
+            && let Some(add) = facts.originals.find(&saved.copy.job)
+            && let Ok(flow) = backend.plan_flow_replay(add.seq).await
+        {
+            let advice = format!("To send its whole flow again, use Replay flow on add #{} in the UI.", add.seq);
+            reason = format!("{reason} {}", redundant_flow_note(&flow).unwrap_or(advice));
+        }
+        self.skipped.add(tie.into(), saved, reason);
     }
 
     fn count_back(&mut self, skipped: &SavedJob, is_certain: bool) {

@@ -1,7 +1,7 @@
 //! Handles the UI's requests to show and remove a flow.
 
 use crate::saved::text::forecast;
-use crate::ui::{Applied, RowSource, failed_change};
+use crate::ui::{Applied, KeyCount, RowSource, failed_change};
 use onceover_backend::{self as backend, Capability, Flow, Job, JobState, Plan, RemoveFlow, join_list};
 use onceover_views::api::result::{Outcome, done, not_found, refused};
 use onceover_views::api::view::{Action, ApiError, ChangePreview, FlowJob, FlowView, RefusalCode};
@@ -32,9 +32,10 @@ pub async fn preview(source: &dyn RowSource, id: String) -> Result<ChangePreview
         *counts.entry(job.state).or_default() += 1;
     }
     let states = counts.iter().map(|(state, jobs)| format!("{} {}", count(*jobs), adjective(*state)));
-    let keys = match source.count_owners(plan.jobs.iter().collect()).await? {
-        0 => String::new(),
-        keys => format!(" {} will be released.", plural(keys, "key")),
+    let keys = match source.count_keys(plan.jobs.iter().collect()).await? {
+        KeyCount { held: 0, unknown: 0 } => String::new(),
+        KeyCount { held, unknown: 0 } => format!(" {} will be released.", plural(held, "key")),
+        KeyCount { held, unknown } => format!(" Up to {} will be released.", plural(held + unknown, "key")),
     };
     let deferred = plan.with_deferred_add.iter().map(|id| {
         format!("Job {} has a deferred add, which has not run and will be deleted too.", source.job_label(id))

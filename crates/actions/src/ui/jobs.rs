@@ -18,7 +18,7 @@ use onceover_views::query::plan_store::Subject;
 use onceover_views::rows::job::add_to_counts;
 use onceover_views::text::plan::{joined, notes};
 use onceover_views::text::words::{backend_state_view, count};
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 /// A previewed change to jobs. The other fields are those of [`FoundJobs`].
 pub(super) struct JobsPlan {
@@ -40,7 +40,7 @@ pub fn job_changed(label: &str) -> ActionResult {
 pub async fn preview(source: &dyn RowSource, action: Action, selection: JobSelection) -> Result<JobsPreview, ApiError> {
     let change = job_change(action)?;
     // The dialog for one job shows it as it is now, which a cached list may not.
-    let is_fresh = matches!(&selection, JobSelection::Ids { ids } if ids.len() == 1);
+    let is_fresh = matches!(&selection, JobSelection::Ids { ids, .. } if ids.len() == 1);
     let found = find(source, selection.clone(), is_fresh).await?;
     let (mut preview, total) = (describe(source, &found), found.jobs.len());
     let planned = plan(source, change, &selection, found).await?;
@@ -59,10 +59,13 @@ pub async fn preview(source: &dyn RowSource, action: Action, selection: JobSelec
     let has_hidden_queues = targets.len() > SAMPLE_ROWS && !targets.iter().all(is_shown);
     let queues = has_hidden_queues.then(|| format!("The jobs are in {}.", queues_of(targets.iter().copied())));
     let remarks = [more, gone, queues].into_iter().flatten();
+    let possible = targets.len() as u64;
+    let keys = source.count_keys(targets).await?;
     Ok(JobsPreview {
         copies: forecast(source.backend(), &*planned.plan).await,
-        possible: targets.len() as u64,
-        keys: source.count_owners(targets).await?,
+        possible,
+        keys: keys.held,
+        unknown_keys: (keys.unknown > 0).then_some(keys.unknown),
         note: joined(remarks.chain(jobs::notes(&planned.plan)).chain(planned.missing.clone())),
         plan: source.plans().jobs.insert(Subject::Jobs(action, selection), total, planned),
         ..preview
@@ -98,6 +101,7 @@ pub fn describe(source: &dyn RowSource, found: &FoundJobs) -> JobsPreview {
         sample,
         possible: 0,
         keys: 0,
+        unknown_keys: None,
         note: None,
         copies: None,
         plan: String::new(),
@@ -106,7 +110,7 @@ pub fn describe(source: &dyn RowSource, found: &FoundJobs) -> JobsPreview {
 
 /// Applies an action to one job.
 pub async fn apply_one(source: &dyn RowSource, plan_id: Option<&str>, action: Action, id: String) -> Outcome {
-    let (result, report) = run(source, plan_id, action, JobSelection::Ids { ids: vec![id.clone()] }).await?;
+    let (result, report) = run(source, plan_id, action, JobSelection::one(&id)).await?;
     let summary = match (report.applied.first(), report.skipped.first()) {
         (Some(job), _) => done(match (job_change(action)?, source.job_label(&job.id)) {
             (JobChange::Retry | JobChange::Requeue, label) => format!("Job {label} is waiting again."),
@@ -175,12 +179,30 @@ async fn run(
 
 async fn find(source: &dyn RowSource, selection: JobSelection, is_fresh: bool) -> Result<FoundJobs, ApiError> {
     match selection {
-        JobSelection::Ids { ids } if ids.len() > BULK_JOBS_MAX => {
+        JobSelection::Ids { ids, .. } if ids.len() > BULK_JOBS_MAX => {
             Err(bad_request(&format!("jobs: at most {} per request", count(BULK_JOBS_MAX as u64))))
         }
-        JobSelection::Ids { ids } => source.find_jobs(ids, is_fresh).await,
+        JobSelection::Ids { ids, created_at } => {
+            let mut found = source.find_jobs(ids, is_fresh).await?;
+            drop_reused_ids(source, &mut found, &created_at.unwrap_or_default());
+            Ok(found)
+        }
         JobSelection::Matching { queue, state, filter, exactly } => {
             source.search_jobs(JobsQuery { queue, state, filter, exactly, ..JobsQuery::default() }).await
+        }
+    }
+}
+
+/// Treats a selected job as gone if another job has taken its ID.
+fn drop_reused_ids(source: &dyn RowSource, found: &mut FoundJobs, created_at: &BTreeMap<String, i64>) {
+    let is_other = |id: &str, added_at: Option<i64>| created_at.get(id).is_some_and(|seen| Some(*seen) != added_at);
+    found.sample.retain(|row| !is_other(&row.id, row.created_at));
+    for job in std::mem::take(&mut found.jobs) {
+        let id = source.job_id(&job.queue, &job.id);
+        if is_other(&id, job.added_at) {
+            found.gone.push(id);
+        } else {
+            found.jobs.push(job);
         }
     }
 }

@@ -15,7 +15,7 @@ pub mod recovery;
 pub mod run_schedule;
 mod source;
 
-pub use source::{Applied, FoundJobs, FoundKey, FoundKeys, Plans, RowSource, Snapshot};
+pub use source::{Applied, FoundJobs, FoundKey, FoundKeys, KeyCount, Plans, RowSource, Snapshot};
 
 use crate::{ActionError, Report};
 use onceover_activity::{Ending, Outcome};

@@ -56,6 +56,7 @@ pub async fn preview(source: &dyn RowSource, action: Action, jobs: JobSelection)
         possible: counts.all,
         counts,
         keys: plan.jobs.iter().filter(|job| job.holds_key).count() as u64,
+        unknown_keys: None,
         sample,
         note: joined(
             [also(plan.schedules.len(), "schedule"), repeating, also(deferred, "deferred add"), kept, surviving]

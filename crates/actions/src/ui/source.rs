@@ -45,6 +45,14 @@ pub struct FoundJobs {
     pub missing: Option<String>,
 }
 
+/// The keys that some jobs hold.
+#[derive(Default)]
+pub struct KeyCount {
+    pub held: u64,
+    /// The further keys that they may hold.
+    pub unknown: u64,
+}
+
 /// The keys that match a filter.
 #[derive(Default)]
 pub struct FoundKeys {
@@ -112,8 +120,7 @@ pub trait RowSource: Sync {
         Ok(result)
     }
 
-    /// Counts the jobs that hold a key.
-    async fn count_owners(&self, jobs: Vec<&Job>) -> Result<u64, ApiError>;
+    async fn count_keys(&self, jobs: Vec<&Job>) -> Result<KeyCount, ApiError>;
 
     /// Returns one result for each reference, in the same order.
     async fn find_keys(&self, refs: &[KeyRef]) -> Result<Vec<FoundKey>, ApiError>;

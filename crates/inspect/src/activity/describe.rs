@@ -101,7 +101,7 @@ fn bulk_jobs(action: Action, jobs: &JobSelection, is_remote: bool) -> Option<Cha
     let verbs = [(Action::Retry, Verb::RETRY), (Action::Remove, Verb::REMOVE), (Action::Promote, Verb::PROMOTE)];
     let (_, verb) = verbs.into_iter().find(|(known, _)| *known == action)?;
     Some(match jobs {
-        JobSelection::Ids { ids } => {
+        JobSelection::Ids { ids, .. } => {
             let queue = ids.first().and_then(|id| job_name(id, is_remote).0);
             let queue = queue.filter(|queue| ids.iter().all(|id| job_name(id, is_remote).0.as_ref() == Some(queue)));
             match &ids[..] {

@@ -8,7 +8,7 @@ use crate::query::core_access::read_core;
 use crate::query::key_alerts::KeyInspector;
 use crate::query::{local_key, local_queue};
 use onceover_actions::ui::queues::CleanPlan;
-use onceover_actions::ui::{FoundJobs, FoundKey, FoundKeys, Plans, RowSource, Snapshot};
+use onceover_actions::ui::{FoundJobs, FoundKey, FoundKeys, KeyCount, Plans, RowSource, Snapshot};
 use onceover_backend::{Cleanup, Error, Guarded, Instant, Job, Key, Owner, Purge, Queue, QueueName, async_trait};
 use onceover_broker::BrokerHandle;
 use onceover_engine::api::view::BlockerCache;
@@ -126,11 +126,11 @@ impl RowSource for CoreRows {
         read_core(&self.broker, move |core| single_job::explain_skipped(core, action, &id, result)).await
     }
 
-    async fn count_owners(&self, jobs: Vec<&Job>) -> Result<u64, ApiError> {
+    async fn count_keys(&self, jobs: Vec<&Job>) -> Result<KeyCount, ApiError> {
         let ids: Vec<JobId> = jobs.iter().map(|job| JobId::parse(&job.id)).collect();
         read_core(&self.broker, move |core| {
-            ids.iter().filter_map(|id| core.engine.job_by_id(id)).filter(|job| core.engine.holds_key(job)).count()
-                as u64
+            let owners = ids.iter().filter_map(|id| core.engine.job_by_id(id)).filter(|job| core.engine.holds_key(job));
+            KeyCount { held: owners.count() as u64, unknown: 0 }
         })
         .await
     }

@@ -52,6 +52,7 @@ pub fn jobs_previews(mut first: JobsPreview, second: JobsPreview) -> JobsPreview
         }),
         possible: first.possible + second.possible,
         keys: first.keys + second.keys,
+        unknown_keys: first.unknown_keys.into_iter().chain(second.unknown_keys).reduce(u64::saturating_add),
         sample: mix_samples(first.sample, second.sample),
         note: joined(first.note.into_iter().chain(second.note)),
         ..first

@@ -36,7 +36,7 @@ impl Subject {
     }
 
     pub fn job(action: Action, id: &str) -> Subject {
-        Subject::Jobs(action, JobSelection::Ids { ids: vec![id.to_owned()] })
+        Subject::Jobs(action, JobSelection::one(id))
     }
 
     pub fn clean(request: &CleanRequest) -> Subject {

@@ -5,6 +5,7 @@
 use crate::api::view::JobState;
 use onceover_backend::status::StatusList;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// Selects one key or job by its exact name. A filter is case-insensitive and treats some characters specially.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -204,14 +205,20 @@ pub enum JobsSort {
 pub enum JobSelection {
     Ids {
         ids: Vec<String>,
+        /// The creation time of each job that the user saw, by its ID. A job with another time has reused that ID, and is not selected.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(optional))]
+        created_at: Option<BTreeMap<String, i64>>,
     },
     /// All jobs that match when the plan is made.
-    Matching {
-        queue: Option<String>,
-        state: Option<JobState>,
-        filter: String,
-        exactly: Option<ExactMatch>,
-    },
+    Matching { queue: Option<String>, state: Option<JobState>, filter: String, exactly: Option<ExactMatch> },
+}
+
+impl JobSelection {
+    /// Selects whichever job has this ID.
+    pub fn one(id: &str) -> JobSelection {
+        JobSelection::Ids { ids: vec![id.to_owned()], created_at: None }
+    }
 }
 
 /// A key as the user saw it. An action is refused if the owner or generation has changed since.

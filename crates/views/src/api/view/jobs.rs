@@ -215,7 +215,7 @@ pub struct JobKey {
     pub key: String,
     /// Whether this job owns the key.
     pub held: bool,
-    /// Whether some keys have not been read, so that the job may own the key although `held` is false.
+    /// Whether the key has not been read since the job was added, so that the job may own it although `held` is false.
     pub is_unknown: bool,
     /// The key's owner, if that is another job.
     pub holder_id: Option<String>,
@@ -345,6 +345,10 @@ pub struct JobsPreview {
     pub counts: JobCounts,
     /// The number of jobs that hold a key.
     pub keys: u64,
+    /// The number of further keys that the jobs may hold. See [`JobKey::is_unknown`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub unknown_keys: Option<u64>,
     pub sample: Vec<JobRow>,
     /// What the action does to other work, which jobs it skips, and whether more jobs match than it can change.
     pub note: Option<String>,
