@@ -37,8 +37,8 @@ const SAME_KEY: &str =
     "An earlier job of this change has the same key. The copy is kept. Bring it back on its own once the key is free";
 const SAME_ID: &str =
     "An earlier job of this change has the same ID. The copy is kept. Bring it back on its own once that ID is free";
-const SHARES_KEY: &str = "Another job of this change had the same key, with an earlier TTL. Onceover releases the key from that job \
-    before this add, so that both come back.";
+const SHARES_KEY: &str = "Another job of this change has the same key. Onceover releases the key from that job before this add, so \
+    that both come back.";
 const OLDER_PAYLOAD: &str =
     "The copy is kept. Bringing it back on its own would make its older payload the last to run.";
 const IS_OLDER: &str = "This job has the older payload, and can run after the newer one or in its place.";
