@@ -50,6 +50,7 @@ def test_all_jobs_with_one_throttle_key_come_back(t, state):
     output = bring_back(remove_all(t, state))
     contains(output, "Brought back 3 jobs", "releases the key", "takes its key with a new TTL")
     assert t.server.data("q", t.server.owner("q", "k")) == {"n": 2}
+    contains(run("activity", "--limit", "1").stdout, "Brought back 3 removed jobs")
     assert work(t, 3) == [0, 1, 2]
 
 
@@ -76,10 +77,46 @@ def test_a_throttle_key_is_never_taken_from_the_programs_job(t):
 
 
 @on(*SERVERS)
+def test_a_job_that_reuses_a_custom_id_keeps_its_throttle_key(t):
+    options = {"key": "k", "ttl": HOUR, "removeOnComplete": True}
+    for number in range(2):
+        t.server.add("q", {"n": number}, jobId=f"j{number}", **options)
+        t.server.release("q", "k")
+        time.sleep(0.002)
+    command = remove_all(t, "waiting")
+    bring_back([*command, "--removed", "j0"])
+    assert work(t, 1) == [0]
+    t.server.release("q", "k")
+    t.server.add("q", {"n": 9}, jobId="j0", **options)
+    contains(bring_back(command, code=3), "No job can be brought back", "release the key first")
+    assert t.server.owner("q", "k") == "j0"
+    run(*in_queue(t, "release", "k", "--yes"))
+    bring_back(command)
+    assert work(t, 2) == [9, 1]
+
+
+@on("bullmq", "bull")
+def test_a_throttle_key_is_released_although_its_owner_has_just_finished(t):
+    add_throttled(t, "waiting", "waiting")
+    command = remove_all(t, "waiting")
+    done = []
+
+    def run_first_job(chunk):
+        if b"EVAL" in chunk and not done and t.server.redis("LLEN", "bull:q:wait"):
+            done.append(t.server.take("q"))
+            t.server.complete("q", done[0])
+
+    t.proxy.on_request = run_first_job
+    bring_back(command)
+    assert (t.server.data("q", done[0]), work(t, 1)) == ({"n": 0}, [1])
+
+
+@on(*SERVERS)
 def test_a_failed_job_does_not_run_after_a_later_job_with_its_key(t):
     add_throttled(t, "failed", "waiting")
     command = remove_all(t, "failed", "waiting")
-    contains(bring_back(command, code=3), "A later job of this change has the same key")
+    for _ in range(2):
+        contains(bring_back(command, code=3), "A later job of this change has the same key")
     t.server.release("q", "k")
     contains(bring_back(command, code=3), "A later job of this change has the same key")
     assert work(t, 1) == [1]

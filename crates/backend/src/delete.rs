@@ -5,10 +5,11 @@ use crate::deletions::{of_key, of_target, with_deferred_add};
 use crate::purge_saver::PurgeSaver;
 use crate::saved::{Fate, ListOrder, Unsaved};
 use crate::saving::Saved;
+use crate::tally::Uncounted;
 use crate::{
     AddJob, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, Decision, Deletions, Error, ErrorKind,
-    Guarded, Job, JobChange, JobState, Key, ListedJob, ListedSchedule, Outcome, Purge, QueueName, Result, System,
-    Target,
+    Guarded, Job, JobChange, JobState, Key, ListedJob, ListedSchedule, Outcome, Purge, QueueName, ReleaseKeys, Result,
+    System, Target,
 };
 use onceover_engine::model::key::{self, DecisionCode};
 
@@ -90,6 +91,17 @@ impl Guarded {
         }
         saved.settle(outcomes.as_deref());
         outcomes
+    }
+
+    /// Releases a key without a deferred add as the first step of an add, so the change does not count it as an item.
+    pub async fn release_before_add(&self, key: Key) -> Result<Outcome> {
+        let plan = self.plan(ReleaseKeys { keys: vec![key], drop_deferred: false });
+        let keys = self.open(plan, Capability::Release).await?.keys;
+        let release = async {
+            let outcome = self.backend.release(&keys, false).await?.pop().unwrap_or(Outcome::Stale);
+            outcome.error().map_or(Ok(Uncounted(outcome)), Err)
+        };
+        Ok(self.write_one(Capability::Release, release).await?.0)
     }
 
     /// `deferring` has the IDs of the jobs that have a deferred add.

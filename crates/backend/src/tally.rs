@@ -73,6 +73,13 @@ pub(crate) trait Counted {
     fn add_to(&self, tally: &mut Tally);
 }
 
+/// The result of a step that only prepares an item's change.
+pub(crate) struct Uncounted<T>(pub T);
+
+impl<T> Counted for Uncounted<T> {
+    fn add_to(&self, _: &mut Tally) {}
+}
+
 impl Counted for () {
     fn add_to(&self, tally: &mut Tally) {
         tally.applied += 1;

@@ -33,6 +33,7 @@ const MAY_BE_ROLLED_BACK: &str =
 const CONCURRENT: &str = "Another command or window has just brought the job back, or is doing so now.";
 const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free. You can remove the other job first, but its \
     payload may be newer.";
+const HELD_UNTIL_TTL: &str = "The copy is kept. Bring it back once the key has expired, or release the key first.";
 const SAME_KEY: &str =
     "An earlier job of this change has the same key. The copy is kept. Bring it back on its own once the key is free";
 const SAME_ID: &str =
@@ -172,7 +173,7 @@ impl BringBack {
             if index == BATCH_SIZE - 1 {
                 facts.now = backend.now().await?;
             }
-            match self.plan_job(backend, &saved, &mut facts, found.presence.get(number)).await {
+            match self.plan_job(copies, &saved, &mut facts, found.presence.get(number)).await {
                 Err(error) if is_rejection(&error) => self.skipped.add("rejected", &saved, error.message),
                 planned => planned?,
             }
@@ -183,12 +184,13 @@ impl BringBack {
 
     async fn plan_job(
         &mut self,
-        backend: &Guarded,
+        copies: &Copies,
         saved: &SavedJob,
         facts: &mut QueueFacts,
         presence: Option<&Presence>,
     ) -> Result<()> {
         let job = &saved.copy.job;
+        let backend = copies.backend(&job.queue)?;
         if let Some(tie) = saved.copy.tie {
             self.skip_tied(backend, saved, tie, facts).await;
             return Ok(());
@@ -223,7 +225,7 @@ impl BringBack {
         let can_be_duplicate = job.key.is_some() || request.job.id.is_some();
         if can_be_duplicate || !facts.accepts_adds {
             let plan = backend.plan_request(&request, &AddEdits::default()).await?;
-            step.predecessor = facts.reservations.predecessor(backend, saved, &plan);
+            step.predecessor = facts.reservations.predecessor(copies, saved, &plan).await?;
             if !self.accept(saved, &plan, facts, step.predecessor.is_some()) {
                 return Ok(());
             }
@@ -303,23 +305,25 @@ impl BringBack {
     fn accept(&mut self, saved: &SavedJob, plan: &AddJob, facts: &mut QueueFacts, has_predecessor: bool) -> bool {
         let is_deferred = self.superseded.get(&saved.number).copied();
         let later = if is_deferred == Some(true) { "deferred add" } else { "job" };
-        let has_later_job = format!("A later {later} of this change has the same key. {OLDER_PAYLOAD}");
         // The last add wins if it has `replace`, or was deferred so that the last payload would run.
-        if !self.is_single && is_deferred.is_some_and(|is_deferred| is_deferred || plan.prediction.add.dedup.replace) {
-            self.skipped.add(later, saved, has_later_job);
+        let is_superseded = is_deferred.is_some_and(|is_deferred| is_deferred || plan.prediction.add.dedup.replace);
+        if !self.is_single && (is_superseded || (!has_predecessor && facts.reservations.has_later_job(saved))) {
+            self.skipped.add(later, saved, format!("A later {later} of this change has the same key. {OLDER_PAYLOAD}"));
             return false;
         }
         if !plan.prediction.decision.creates_work() && !has_predecessor {
-            self.skipped.add("duplicate", saved, format!("{} {STILL_HELD}", predicted_sentences(&plan.prediction)));
+            let has_ttl = plan.prediction.held.as_ref().is_some_and(|held| held.ttl_ms.is_some());
+            let advice = if has_ttl { HELD_UNTIL_TTL } else { STILL_HELD };
+            self.skipped.add(advice, saved, format!("{} {advice}", predicted_sentences(&plan.prediction)));
             return false;
         }
         if let Err(conflict) = facts.reservations.reserve(saved, plan, has_predecessor) {
-            let advise = |reason| format!("{reason}: on the Removed tab, or with `{}`.", text::selection(saved));
-            match conflict {
-                Conflict::LaterKey => self.skipped.add(later, saved, has_later_job),
-                Conflict::EarlierKey => self.skipped.add(SAME_KEY, saved, advise(SAME_KEY)),
-                Conflict::Id => self.skipped.add(SAME_ID, saved, advise(SAME_ID)),
-            }
+            let conflict = match conflict {
+                Conflict::Key => SAME_KEY,
+                Conflict::Id => SAME_ID,
+            };
+            let reason = format!("{conflict}: on the Removed tab, or with `{}`.", text::selection(saved));
+            self.skipped.add(conflict, saved, reason);
             return false;
         }
         if self.is_single && is_deferred.is_some() {

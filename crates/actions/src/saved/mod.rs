@@ -11,6 +11,7 @@ mod progress;
 mod repetition;
 mod reservations;
 mod send;
+mod shared_key;
 pub mod text;
 
 pub use bring_back::BringBack;

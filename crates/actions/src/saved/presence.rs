@@ -134,7 +134,7 @@ fn next_copy(copies: &Copies, saved: &SavedJob) -> Result<Option<SavedJob>> {
 }
 
 /// Returns whether a job with the right ID can be the one that brought `saved` back, which was created at `added_at` if that is known.
-fn is_same_job(found: &Job, saved: &Job, added_at: Option<i64>) -> bool {
+pub(super) fn is_same_job(found: &Job, saved: &Job, added_at: Option<i64>) -> bool {
     let has_other_time = added_at.zip(found.added_at).is_some_and(|(recorded, found)| recorded != found);
     !has_other_time && found.may_have_work_of(saved)
 }

@@ -1,7 +1,9 @@
 //! Decides which jobs of one change come back if they have the same key or custom ID.
 
+use super::Copies;
+use super::shared_key::{Predecessor, own_key};
 use onceover_activity::saved::SavedJob;
-use onceover_backend::{AddJob, Backend, Capability, Guarded, JobState, KeyKind, hash_of};
+use onceover_backend::{AddJob, Backend, Capability, JobState, KeyKind, Result, hash_of};
 use std::collections::{HashMap, HashSet};
 
 /// The keys and custom IDs that a plan has taken in one queue.
@@ -20,15 +22,13 @@ struct Holder {
     is_planned: bool,
     /// When the newest of their jobs was originally added.
     added_at: Option<i64>,
-    /// The ID of the last job that is already back.
-    job: Option<String>,
+    /// The number of the last one that is already back.
+    back: Option<i64>,
 }
 
-/// Why a job cannot come back with the other jobs of its change.
-#[derive(Clone, Copy, PartialEq, Eq)]
+/// What an earlier add of the plan has taken.
 pub(super) enum Conflict {
-    EarlierKey,
-    LaterKey,
+    Key,
     Id,
 }
 
@@ -41,37 +41,51 @@ impl Reservations {
             let holder = self.keys.entry(key.clone()).or_default();
             holder.number = saved.number;
             holder.added_at = holder.added_at.max(saved.copy.job.added_at);
-            holder.job.clone_from(&saved.replayed_as);
+            holder.back = Some(saved.number);
         }
     }
 
-    /// Returns the number of the copy whose job must release the key before this add. Jobs with one throttle key exist side by side if
-    /// its TTL has expired between their adds, so each of them is separate work.
-    pub(super) fn predecessor(&self, backend: &Guarded, saved: &SavedJob, plan: &AddJob) -> Option<i64> {
+    /// Returns the copy whose job must release the key before this add. Jobs with one throttle key exist side by side if its TTL has
+    /// expired between their adds, so each of them is separate work.
+    pub(super) async fn predecessor(
+        &self,
+        copies: &Copies,
+        saved: &SavedJob,
+        plan: &AddJob,
+    ) -> Result<Option<Predecessor>> {
         let add = &plan.prediction.add;
-        let holder = self.keys.get(add.key.as_ref()?)?;
+        let Some(holder) = add.key.as_ref().and_then(|key| self.keys.get(key)) else { return Ok(None) };
+        let backend = copies.backend(&saved.copy.job.queue)?;
         let is_throttled = plan.request.job.ttl_ms.is_some() && !add.dedup.replace && !add.dedup.keep_last;
         // Failed jobs are added last, so such a job would run after a newer one.
-        let is_out_of_order = saved.copy.job.state == JobState::Failed && holder.added_at > saved.copy.job.added_at;
-        let held = plan.prediction.held.as_ref().filter(|held| held.kind != KeyKind::JobId);
-        let owner = held.and_then(|held| held.owner.as_ref());
-        let is_available = plan.prediction.decision.creates_work()
-            || owner.is_some_and(|owner| Some(&owner.id) == holder.job.as_ref());
-        let can_release = backend.capabilities().supports(Capability::Release);
-        (is_throttled && !is_out_of_order && is_available && can_release).then_some(holder.number)
+        let is_out_of_order = saved.copy.job.state == JobState::Failed && self.has_later_job(saved);
+        if !is_throttled || is_out_of_order || !backend.capabilities().supports(Capability::Release) {
+            return Ok(None);
+        }
+        let mut is_available = plan.prediction.decision.creates_work();
+        if !is_available
+            && plan.prediction.held.as_ref().is_some_and(|held| held.kind != KeyKind::JobId)
+            && let Some(number) = holder.back
+            && let Some(back) = copies.get(number)?
+        {
+            is_available = own_key(backend, &back, false).await?.is_some();
+        }
+        Ok(is_available.then_some(Predecessor { number: holder.number, is_planned: holder.is_planned }))
+    }
+
+    /// Returns whether a job with the same key and a later original add is planned, or is already back.
+    pub(super) fn has_later_job(&self, saved: &SavedJob) -> bool {
+        let job = &saved.copy.job;
+        let holder = job.key.as_ref().and_then(|key| self.keys.get(key));
+        job.added_at.is_some() && holder.is_some_and(|holder| holder.added_at > job.added_at)
     }
 
     /// Records the key and custom ID of an add, unless an earlier add of the plan keeps one of them.
     pub(super) fn reserve(&mut self, saved: &SavedJob, plan: &AddJob, has_predecessor: bool) -> Result<(), Conflict> {
         let key = &plan.prediction.add.key;
         let added_at = saved.copy.job.added_at;
-        if !has_predecessor && let Some(holder) = key.as_ref().and_then(|key| self.keys.get(key)) {
-            if added_at.is_some() && holder.added_at > added_at {
-                return Err(Conflict::LaterKey);
-            }
-            if holder.is_planned {
-                return Err(Conflict::EarlierKey);
-            }
+        if !has_predecessor && key.as_ref().and_then(|key| self.keys.get(key)).is_some_and(|holder| holder.is_planned) {
+            return Err(Conflict::Key);
         }
         if plan.request.job.id.as_ref().is_some_and(|id| !self.ids.insert(hash_of(id))) {
             return Err(Conflict::Id);

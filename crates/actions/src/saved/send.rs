@@ -1,22 +1,21 @@
 //! Sends the adds that bring saved jobs back, and records each on its copy.
 
 use super::repetition::{KEEP_ORDER, unconfirmed_advice};
+use super::shared_key::{self, Predecessor};
 use super::{Copies, Progress, storage};
 use crate::ActionError;
 use crate::adds::{self, AddReport};
 use onceover_backend::budget::{Backoff, time_limit};
 use onceover_backend::interrupt::cancelable;
 use onceover_backend::saved::{CopyStore, deferred_id};
-use onceover_backend::{
-    AddEdits, AddRequest, Backend, Decision, Error, ErrorKind, Guarded, Instant, Job, Outcome, QueueName, ReleaseKeys,
-    Result,
-};
+use onceover_backend::{AddEdits, AddRequest, Backend, Decision, Error, ErrorKind, Instant, Job, QueueName, Result};
 use onceover_views::text::words::code;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 const OTHER_ADD_WAIT: Duration = Duration::from_secs(10);
 const OVERTAKEN: &str = "Another command or window has replayed the job or brought it back since the preview.";
+const WOULD_OVERTAKE: &str = "An earlier job with the same key has not come back, and this one must not run before it.";
 
 /// One planned add.
 pub(super) struct Step {
@@ -31,7 +30,7 @@ pub(super) struct Step {
     /// The add that had replayed that add at the time of the preview.
     pub logged_replay: Option<u64>,
     /// See [`Reservations::predecessor`](super::reservations::Reservations::predecessor).
-    pub predecessor: Option<i64>,
+    pub predecessor: Option<Predecessor>,
     /// See [`BringBack::recheck`](super::BringBack::recheck).
     pub is_outdated: bool,
 }
@@ -103,21 +102,6 @@ async fn is_back_meanwhile(copies: &Copies, step: &Step) -> Result<bool> {
     }
 }
 
-/// Releases a key only from the job that the copy `number` has come back as. If the key stays held, the next add is skipped.
-async fn release_key_of(copies: &Copies, backend: &Guarded, number: i64) -> Result<()> {
-    let Some(saved) = copies.get(number)? else { return Ok(()) };
-    let (Some(name), Some(job)) = (&saved.copy.job.key, &saved.replayed_as) else { return Ok(()) };
-    let queue = backend.queue_of_copy(&saved.copy.job.queue).to_string();
-    let Some(key) = backend.prepare_step(backend.key(&queue, name)).await? else { return Ok(()) };
-    let Some(owner) = key.owner.as_ref().filter(|owner| owner.id == *job) else { return Ok(()) };
-    let is_other_job = saved.replay_added_at.zip(owner.added_at).is_some_and(|(ours, theirs)| ours != theirs);
-    if is_other_job || key.has_deferred_add {
-        return Ok(());
-    }
-    let outcomes = backend.release(backend.plan(ReleaseKeys { keys: vec![key], drop_deferred: false })).await?;
-    outcomes.first().and_then(Outcome::error).map_or(Ok(()), Err)
-}
-
 async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionError> {
     let refused = |reason: &str| ActionError::Refused(reason.to_owned());
     let saved = copies.get(step.number)?.filter(|saved| saved.change == step.change);
@@ -127,7 +111,9 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
     }
     let backend = copies.backend(&saved.copy.job.queue)?;
     if let Some(predecessor) = step.predecessor.filter(|_| !step.is_outdated) {
-        release_key_of(copies, backend, predecessor).await?;
+        let previous = copies.get(predecessor.number)?.filter(|previous| previous.replayed_as.is_some());
+        let previous = previous.ok_or_else(|| refused(WOULD_OVERTAKE))?;
+        shared_key::release(backend, &previous, predecessor.is_planned).await?;
     }
     // A request for Redis has the due time itself, which a deferred add does not have yet.
     let needs_delay =
