@@ -87,7 +87,7 @@ it('does not report an empty result while a search is still running', async () =
   render(App);
   await screen.findByText('No matching keys');
   const responses: ((page: KeysPage) => void)[] = [];
-  host.handlers.keys = () => new Promise<KeysPage>((resolve) => responses.push(resolve));
+  host.handlers.keys = () => new Promise<KeysPage>((resolve) => responses.push(resolve)) as never;
   location.hash = '#/keys?q=second';
   await waitFor(() => expect(screen.queryByTestId('keys.empty')).toBeNull());
   expect(screen.getByTestId<HTMLButtonElement>('table.checkAll').disabled).toBe(true);
