@@ -96,6 +96,19 @@ def test_a_job_that_reuses_a_custom_id_keeps_its_throttle_key(t):
 
 
 @on("bullmq", "bull")
+def test_a_deleted_job_that_reused_a_generated_id_keeps_its_throttle_key(t):
+    first = add_throttled(t, "waiting", "waiting")
+    command = remove_all(t, "waiting")
+    bring_back([*command, "--removed", first])
+    restored = t.server.owner("q", "k")
+    t.server.redis("FLUSHALL")
+    t.server.redis("SET", "bull:q:id", int(restored) - 1)
+    assert t.server.add_in_state("q", "completed", key="k", ttl=HOUR, removeOnComplete=True) == restored
+    contains(bring_back(command, code=3), "release the key first")
+    assert t.server.owner("q", "k") == restored
+
+
+@on("bullmq", "bull")
 def test_a_throttle_key_is_released_although_its_owner_has_just_finished(t):
     add_throttled(t, "waiting", "waiting")
     command = remove_all(t, "waiting")
@@ -120,6 +133,13 @@ def test_a_failed_job_does_not_run_after_a_later_job_with_its_key(t):
     t.server.release("q", "k")
     contains(bring_back(command, code=3), "A later job of this change has the same key")
     assert work(t, 1) == [1]
+
+
+@on("bullmq")
+def test_an_ignored_key_ttl_gets_no_warning(t):
+    t.server.add("q", deduplication={"id": "k", "ttl": HOUR, "keepLastIfActive": True})
+    assert "new TTL" not in bring_back(remove_all(t, "waiting"))
+    assert t.server.redis("PTTL", "bull:q:de:k") == -1
 
 
 @on("bullmq", "bull")
@@ -165,3 +185,13 @@ def test_a_groups_unknown_order_gets_a_warning(t):
     add = {"data": {}, "groupId": "g", "timestamp": time.time() // 0.001}
     t.server.wire.call("PUSHB", queue="q", jobs=[{**add, "customId": name} for name in ("open", "close")])
     contains(bring_back(remove_all(t, "waiting")), "their order is unknown")
+
+
+@on("bunqueue")
+def test_a_groups_jobs_run_in_the_order_in_which_they_are_brought_back(t):
+    add = {"groupId": "g", "timestamp": time.time() // 0.001}
+    t.server.wire.call("PUSHB", queue="q", jobs=[{**add, "customId": name, "data": {"n": name}} for name in ("open", "close")])
+    command = remove_all(t, "waiting")
+    for name in ("open", "close"):
+        bring_back([*command, "--removed", name])
+    assert work(t, 2) == ["open", "close"]

@@ -55,12 +55,14 @@ impl OptionChecks {
         let options: Value =
             if backend.system().is_on_redis() { Value::Null } else { saved.copy.options.parse().unwrap_or_default() };
         let expires_at = added_at.zip(options["ttl"].as_f64()).map(|(added_at, ttl)| added_at as f64 + ttl);
+        // `keepLastIfActive` ignores the TTL.
+        let has_key_ttl = request.job.key.is_some() && request.job.ttl_ms.is_some() && !request.job.keep_last;
         let has_custom_id = request.job.id.is_some();
         let has_unknown_place = backend.system() == System::Bunqueue
             && self.has_unknown_place(&options["groupId"], added_at, has_custom_id);
         let warnings = [
             backend.drops_replace(request).await?.then_some(DROPS_REPLACE),
-            (request.job.key.is_some() && request.job.ttl_ms.is_some()).then_some(RESTARTS_KEY_TTL),
+            has_key_ttl.then_some(RESTARTS_KEY_TTL),
             expires_at.is_some_and(|at| at < now as f64).then_some(HAS_EXPIRED),
             has_unknown_place.then_some(GROUP_ORDER),
             adds::expires_while_delayed(backend, request).then_some(adds::EXPIRES_WHILE_DELAYED),

@@ -23,12 +23,14 @@ pub(super) async fn own_key(backend: &Guarded, saved: &SavedJob, is_just_back: b
     let Some(key) = backend.key(&queue, name).await?.filter(|key| !key.has_deferred_add) else { return Ok(None) };
     let Some(owner) = key.owner.as_ref().filter(|owner| owner.id == *id) else { return Ok(None) };
     let has_custom_id = *id == job.id;
-    let is_own = match saved.replay_added_at.zip(owner.added_at) {
-        Some((recorded, found)) => recorded == found,
-        None if !has_custom_id => true,
-        None => match backend.job(&queue, id).await? {
-            Some(found) => is_same_job(&found.job, job, saved.replay_added_at),
-            // After a longer time, a job of the program can have reused the ID, and have been deleted too.
+    // If the owner is gone, only a recent add rules out a job of the program that has reused its ID.
+    let is_own = match (saved.replay_added_at, owner.added_at) {
+        (Some(recorded), Some(found)) => recorded == found,
+        (Some(_), None) => is_just_back,
+        // Only Redis can generate an ID twice.
+        (None, _) if !has_custom_id && !backend.system().is_on_redis() => true,
+        (None, _) => match backend.job(&queue, id).await? {
+            Some(found) => is_same_job(&found.job, job, None),
             None => is_just_back,
         },
     };
