@@ -38,6 +38,17 @@ def job(wire, job_id):
     return ok(wire.call("GetJob", id=job_id))["job"]
 
 
+def test_a_group_keeps_its_order(tmp_path, broker):
+    file = str(tmp_path / "app.db")
+    run_embedded(file, """
+        const opts = (id) => ({ jobId: `step-${id}`, group: { id: 'g' }, timestamp: 1700000000000, durable: true });
+        await queue('mails').addBulk([9, 10, 11, 1].map((id) => ({ name: 'job', data: {}, opts: opts(id) })));
+    """)
+    run_import(file, broker.data)
+    with broker.connect() as wire:
+        same([job["id"] for job in wire.call("PULLB", queue="mails", count=9)["jobs"]], ["step-9", "step-10", "step-11", "step-1"])
+
+
 def test_unusual_values(file, broker):
     """values and queue names that a new job cannot have are kept, adjusted or renamed, and reported"""
     with broker.connect() as wire:

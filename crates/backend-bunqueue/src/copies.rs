@@ -195,10 +195,16 @@ impl Client {
         for name in ["priority", "lifo"] {
             fields[name] = record[name].clone();
         }
+        let is_in_group = !record["groupId"].is_null();
+        let queued_at = match (is_in_group, generation) {
+            (true, Some(_)) => None,
+            (true, None) => record["createdAt"].as_f64(),
+            (false, _) => record["runAt"].as_f64(),
+        };
         Ok(Some(JobCopy {
             tie: links.tie(),
-            is_in_group: self.kind == ServerKind::Bunqueue && !record["groupId"].is_null(),
-            queued_at: record["runAt"].as_f64().unwrap_or(0.0) as i64,
+            is_in_group,
+            queued_at: queued_at.unwrap_or(0.0) as i64,
             // Generated IDs increase.
             rank: generation.or((job.links.has_generated_id == Some(true)).then_some(0)),
             version: version(&record),

@@ -133,9 +133,9 @@ pub struct JobCopy {
     /// See [`AddRequest::is_bullmq`].
     pub is_bullmq: bool,
     pub is_lifo: bool,
-    /// Whether the job is in a group of a bunqueue server, which runs due jobs in the order of their adds, not of their due times.
+    /// Whether the job is in a bunqueue group, whose due jobs run in the order of their adds, not of their due times.
     pub is_in_group: bool,
-    /// The time by which the server orders the job.
+    /// The time by which the server orders the job. For a job in a group, its creation time, or 0 if `rank` alone gives its place.
     pub queued_at: i64,
     /// Orders the jobs with the same `queued_at`, before their IDs do. `None` if only the order of a list shows that.
     pub rank: Option<i64>,

@@ -286,7 +286,7 @@ impl Archive {
 /// Returns the values by which a change's copies are sorted before they are added again. `sequence` counts them as they are saved.
 fn replay_order(copy: &JobCopy, order: ListOrder, sequence: i64) -> (i64, i64) {
     match (copy.job.state, order) {
-        _ if copy.is_in_group => (copy.job.added_at.unwrap_or(0), copy.rank.unwrap_or(sequence)),
+        _ if copy.is_in_group => (copy.queued_at, copy.rank.unwrap_or(sequence)),
         (JobState::Waiting, ListOrder::NextFirst | ListOrder::NextLast) if !copy.is_deferred_add => {
             // A `lifo` job goes to the front, so the one that runs next is added last.
             let is_reversed = copy.is_lifo != (order == ListOrder::NextLast);

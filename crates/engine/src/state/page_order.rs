@@ -65,10 +65,9 @@ impl Cursor {
         let generation = Generation(u64::try_from(number()?).ok()?);
         let (at, priority, fifo) = (number()?, i32::try_from(number()?).ok()?, number()? == 1);
         let position = match (PAGE_ORDER.get(state)?, parts.next()) {
-            (JobState::Waiting | JobState::Prioritized, Some(group)) => ListPosition::Ready(ReadyCursor::InGroup(
-                Arc::from(group),
-                GroupPosition { priority, run_at: at, generation },
-            )),
+            (JobState::Waiting | JobState::Prioritized, Some(group)) => {
+                ListPosition::Ready(ReadyCursor::InGroup(Arc::from(group), GroupPosition { priority, generation }))
+            }
             (JobState::Waiting | JobState::Prioritized, None) => {
                 ListPosition::Ready(ReadyCursor::Ungrouped(ReadyPosition {
                     priority: Reverse(priority),
@@ -93,7 +92,7 @@ impl std::fmt::Display for Cursor {
                 (position.generation, position.order, position.priority.0, i32::from(position.fifo), None)
             }
             ListPosition::Ready(ReadyCursor::InGroup(group, position)) => {
-                (position.generation, position.run_at, position.priority, 0, Some(group))
+                (position.generation, 0, position.priority, 0, Some(group))
             }
             ListPosition::At(at, generation) => (*generation, at.0, 0, 0, None),
             ListPosition::Nth(generation) => (*generation, 0, 0, 0, None),

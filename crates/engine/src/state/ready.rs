@@ -1,7 +1,7 @@
 //! A queue's ready jobs, in delivery order (docs/protocol.md, "Pulling jobs").
 //!
 //! Ungrouped jobs come first, by descending priority. Within a priority, LIFO jobs come first, newest first, then the rest by `runAt` and
-//! insertion order. Groups follow round-robin. Within a group, jobs are ordered by ascending priority number, then by `runAt`.
+//! insertion order. Groups follow round-robin. Within a group, jobs are ordered by ascending priority number, then by insertion order.
 
 use crate::api::rejection::Rejection;
 use crate::collections::ranked_set::RankedSet;
@@ -40,16 +40,15 @@ impl ReadyPosition {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct GroupPosition {
     pub(crate) priority: i32,
-    pub(crate) run_at: i64,
     pub(crate) generation: Generation,
 }
 
 impl GroupPosition {
     /// Sorts after all waiting jobs and before all prioritized jobs.
-    const FIRST_PRIORITIZED: GroupPosition = GroupPosition { priority: 1, run_at: i64::MIN, generation: Generation(0) };
+    const FIRST_PRIORITIZED: GroupPosition = GroupPosition { priority: 1, generation: Generation(0) };
 
     pub(crate) fn of(job: &Job) -> GroupPosition {
-        GroupPosition { priority: job.priority, run_at: job.run_at.0, generation: job.generation }
+        GroupPosition { priority: job.priority, generation: job.generation }
     }
 }
 

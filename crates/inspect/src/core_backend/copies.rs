@@ -96,7 +96,8 @@ fn copy_of(core: &CoreView<'_>, job: &EngineJob, options: String) -> CopyRead {
     let mut copy = packed_copy(describe_with_version(core, job, String::new()), options, data)?;
     copy.job.runs_at = Some(job.run_at.0);
     copy.tie = tie(job);
-    copy.queued_at = job.run_at.0;
+    copy.is_in_group = job.group().is_some();
+    copy.queued_at = if copy.is_in_group { 0 } else { job.run_at.0 };
     copy.rank = job.generation.0.try_into().ok();
     Ok(Some(copy))
 }

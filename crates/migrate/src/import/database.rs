@@ -211,7 +211,9 @@ impl BunqueueFile {
         table: Table,
         take: impl FnMut(Row) -> std::result::Result<(), E>,
     ) -> std::result::Result<(), E> {
-        let jobs = |condition: &str| format!("{JOBS} WHERE {condition} ORDER BY created_at, id");
+        // A group's jobs run in the order of their adds, which custom IDs do not show.
+        let order = "created_at, CASE WHEN group_id IS NOT NULL THEN rowid END, id";
+        let jobs = |condition: &str| format!("{JOBS} WHERE {condition} ORDER BY {order}");
         let sql = match table {
             Table::Queues => QUEUES.to_owned(),
             Table::Groups if self.version < GROUPS_VERSION => return Ok(()),
