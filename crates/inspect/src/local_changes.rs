@@ -172,11 +172,7 @@ impl Inspector {
         for (system, preview) in previews.iter().filter(|(_, preview)| is_empty || preview.possible > 0) {
             plans.insert(*system, Some(preview.plan.clone()));
         }
-        let preview = previews
-            .into_iter()
-            .map(|(_, preview)| preview)
-            .reduce(combine::jobs_previews)
-            .ok_or_else(unexpected_reply)?;
+        let preview = combine::jobs_previews(previews).ok_or_else(unexpected_reply)?;
         let note = combine::join_notes([preview.note, notes.pop()]);
         Ok(Reply::JobsPreview(JobsPreview { plan: plans.encode().unwrap_or_default(), note, ..preview }))
     }

@@ -57,9 +57,11 @@ pub async fn preview(source: &dyn RowSource, action: Action, selection: JobSelec
     let more = planned.has_more.then(too_many_note);
     let is_shown = |job: &&Job| preview.sample.iter().any(|row| row.queue == source.queue_id(&job.queue));
     let has_hidden_queues = targets.len() > SAMPLE_ROWS && !targets.iter().all(is_shown);
-    let queues = has_hidden_queues.then(|| format!("The jobs are in {}.", queues_of(targets.iter().copied())));
-    let remarks = [more, gone, queues].into_iter().flatten();
     let possible = targets.len() as u64;
+    // The local broker joins this note with those of its other sources, so it must say which jobs it covers.
+    let queues =
+        has_hidden_queues.then(|| format!("{} jobs are in {}.", count(possible), queues_of(targets.iter().copied())));
+    let remarks = [more, gone, queues].into_iter().flatten();
     let keys = source.count_keys(targets).await?;
     Ok(JobsPreview {
         copies: forecast(source.backend(), &*planned.plan).await,

@@ -42,12 +42,23 @@ fn mix_samples<T>(mut first: Vec<T>, second: Vec<T>) -> Vec<T> {
 }
 
 /// Keeps the plan of the first preview.
-pub fn jobs_previews(mut first: JobsPreview, second: JobsPreview) -> JobsPreview {
+pub fn jobs_previews(mut previews: Vec<(QueueSystem, JobsPreview)>) -> Option<JobsPreview> {
+    if previews.iter().filter(|(_, preview)| preview.copies.is_some()).count() > 1 {
+        for (system, preview) in &mut previews {
+            if let Some(copies) = &mut preview.copies {
+                copies.text = labeled(*system, &copies.text);
+            }
+        }
+    }
+    previews.into_iter().map(|(_, preview)| preview).reduce(add_jobs_preview)
+}
+
+fn add_jobs_preview(mut first: JobsPreview, second: JobsPreview) -> JobsPreview {
     add_job_counts(&mut first.counts, second.counts);
     JobsPreview {
         total: first.total + second.total,
         copies: first.copies.into_iter().chain(second.copies).reduce(|first, second| CopiesNote {
-            text: format!("{} In the other queues: {}", first.text, second.text),
+            text: format!("{} {}", first.text, second.text),
             is_warning: first.is_warning || second.is_warning,
         }),
         possible: first.possible + second.possible,
