@@ -64,6 +64,12 @@ def test_a_local_queue_of_the_other_library_is_named(t, node, replay):
     assert "comes from" not in replay(job) + replay(job)
 
 
+@on("bullmq")
+def test_a_redis_port_is_not_taken_for_the_local_broker(t):
+    command = in_queue(t, "replay", t.server.add("q"), "--local", "--local-port", t.server.port, "--yes")
+    contains(run(*command, code=1).stderr, "Redis at", "is not an Onceover broker")
+
+
 def test_a_job_is_not_sent_to_its_own_broker(broker):
     for queue, scheme in (("q@bullmq", "redis"), ("q@bullmq", "bunqueue"), ("q@bunqueue", "bunqueue")):
         [added] = rows("add", "--port", broker.port, queue, "--data", "{}", "--yes")

@@ -163,7 +163,10 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<A
         }
         Operation::BringBack(options) => saved::bring_back(&connect().await?, archive, &options, recorder).await,
         Operation::EraseSaved(options) => saved::erase(&connect().await?, archive, options, recorder),
-        Operation::ReplayLocally(options) => saved::replay_locally(&connect().await?, &options, recorder).await,
+        Operation::ReplayLocally(options) => {
+            saved::refuse_redis(&address).await?;
+            saved::replay_locally(&connect().await?, &options, recorder).await
+        }
         Operation::Check(options) => {
             let server = if options.is_quiet { open_quietly(&address, address_hint).await? } else { connect().await? };
             check::command::run(&server.searching_all_prefixes(), &address, &options).await

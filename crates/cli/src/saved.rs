@@ -11,7 +11,7 @@ use onceover_args::client::Operation;
 use onceover_args::saved::{LocalReplayOptions, RemovedJob, SavedOptions};
 use onceover_backend::{Backend, Deletions, Error, ErrorKind, Guarded, Job, NameMatch, QueueSystem, System};
 use onceover_broker::common::config::default_data_folder;
-use onceover_connect::{AllQueues, ServerUrl};
+use onceover_connect::{AllQueues, Protocol, ServerUrl, detect};
 use onceover_terminal as terminal;
 use onceover_views::text::words::{code, count};
 use onceover_views::text::{plural, shell, visible};
@@ -247,6 +247,21 @@ pub fn erase(
     Ok(0)
 }
 
+fn not_onceover(server: &str) -> Error {
+    let message = format!("{server} is not an Onceover broker. Pass the local broker's port with --local-port.");
+    Error::new(ErrorKind::InvalidInput, message)
+}
+
+/// Redis never answers a broker's request, so a connection to it would fail only at its timeout.
+pub async fn refuse_redis(local: &ServerUrl) -> Result<(), Error> {
+    match detect(local.clone(), true).await {
+        Ok(found) if found.url.protocol() == Protocol::Redis => {
+            Err(not_onceover(&format!("Redis at {}", local.location())))
+        }
+        _ => Ok(()),
+    }
+}
+
 pub async fn replay_locally(
     local: &AllQueues,
     args: &LocalReplayOptions,
@@ -254,9 +269,7 @@ pub async fn replay_locally(
 ) -> Result<u8, Error> {
     let source = crate::open(&args.source, None).await?;
     if local.system() != System::Onceover {
-        let message =
-            format!("{} is not an Onceover broker. Pass the local broker's port with --local-port.", local.title());
-        return Err(Error::new(ErrorKind::InvalidInput, message));
+        return Err(not_onceover(local.title()));
     }
     let archive = Archive::new(&SavedJobs::from_env());
     let selected = RemovedJob { queue: args.queue.clone(), id: args.id.clone(), change: args.change.clone() };
