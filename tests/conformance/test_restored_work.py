@@ -2,12 +2,16 @@
 import re
 import shlex
 import time
+from types import SimpleNamespace
 
 import pytest
 
-from conformance.drivers import HOUR, TOKEN
+from conformance.drivers import HOUR, TOKEN, BullMq
+from conformance.session import Session
 from conformance.test_saved_jobs import SERVERS, confirm, in_queue, on, rows, run
 from kit.assertions import contains, until
+from kit.prompt import Prompt
+from kit.proxy import Disconnect
 
 pytestmark = pytest.mark.usefixtures("shared_files")
 
@@ -135,6 +139,18 @@ def test_a_failed_job_does_not_run_after_a_later_job_with_its_key(t):
     assert work(t, 1) == [1]
 
 
+@on("bullmq", "bunqueue")
+def test_a_throttle_keys_later_jobs_do_not_overtake_a_skipped_one(t):
+    first = add_throttled(t, "waiting", "waiting", "waiting")
+    command = remove_all(t, "waiting")
+    prompt = Prompt(command[0], t.address, *command[2:-1])
+    run(*in_queue(t, "jobs", "--removed", "--erase", "--id", first, "--yes"))
+    code, _, output = prompt.confirm()
+    assert (code, "Skipped 3 jobs" in output, work(t, 0)) == (3, True, []), output
+    bring_back(command)
+    assert work(t, 2) == [1, 2]
+
+
 @on("bullmq")
 def test_an_ignored_key_ttl_gets_no_warning(t):
     t.server.add("q", deduplication={"id": "k", "ttl": HOUR, "keepLastIfActive": True})
@@ -159,6 +175,55 @@ def test_a_bunqueue_job_whose_lock_expired_may_have_succeeded(t):
     contains(bring_back(remove_all(t, "failed")), f"Job `{stalled}`: The job had stalled")
 
 
+@on(*SERVERS)
+def test_a_replay_says_that_a_stalled_job_may_have_succeeded(t, server):
+    plain = t.server.add_in_state("q", "failed")
+    if isinstance(t.server, BullMq):
+        stalled = t.server.add_in_state("q", "failed")
+        t.server.redis("HSET", f"bull:q:{stalled}", "stalledCounter" if server[1] == "bull4" else "stc", 1)
+    else:
+        stalled = t.server.add("q")
+        t.server.wire.call("PULL", queue="q", owner="worker", lockTtl=1)
+        until("the lock expires", lambda: t.server.state("q", stalled) == "failed")
+    t.connect()
+    for job in (plain, stalled):
+        form = t.rpc("dryRun", **t.draft(job))
+        for preview in (form.get("warning") or "", bring_back(in_queue(t, "replay", job, "--yes"))):
+            assert ("may have succeeded" in preview) == (job == stalled), preview
+
+
+@on("bunqueue", "onceover")
+def test_a_delay_and_a_priority_come_back_beyond_the_limits_of_an_add(t):
+    jobs = [t.server.add("q", {"n": number}) for number in range(5)]
+    for job, priority in zip(jobs[1:4], (2_000_000, 3_000_000, -2_000_000), strict=True):
+        assert t.server.wire.call("ChangePriority", id=job, priority=priority)["ok"]
+    assert t.server.wire.call("ChangeDelay", id=jobs[4], delay=90_000.0 * HOUR)["ok"]
+
+    def read():
+        found = t.server.wire.call("GetJobs", queue="q")["jobs"]
+        return {job["data"]["n"]: (job["priority"], pytest.approx(job["runAt"], abs=HOUR / 60)) for job in found}
+
+    before = read()
+    contains(bring_back(remove_all(t, "waiting", "prioritized", "delayed")), "Brought back 5 jobs")
+    assert (len(before), read()) == (5, before)
+    assert work(t, 4) == [2, 1, 0, 3]
+
+
+@on("bunqueue")
+def test_a_priority_that_was_not_restored_is_named(t):
+    t.server.wire.call("ChangePriority", id=t.server.add("q"), priority=2_000_000)
+    command = remove_all(t, "prioritized")
+
+    def disconnect(chunk):
+        if b"ChangePriority" in chunk:
+            raise Disconnect
+
+    t.proxy.on_request = disconnect
+    contains(bring_back(command, code=3), "Brought back 1 job", "Set it to 2000000")
+    contains(bring_back(command, code=3), "already brought back")
+    assert [job["priority"] for job in t.server.wire.call("GetJobs", queue="q")["jobs"]] == [1_000_000]
+
+
 @on("bunqueue", "onceover")
 def test_an_expired_ttl_gets_a_warning(t):
     add = {"queue": "q", "data": {}, "maxAttempts": 1}
@@ -170,7 +235,7 @@ def test_an_expired_ttl_gets_a_warning(t):
     contains(bring_back(command), f"Job `{expired}`: The job's `ttl` has expired")
 
 
-@on("bunqueue")
+@on("bunqueue", "onceover")
 def test_a_group_keeps_its_order_although_its_first_job_was_delayed(t):
     first = t.server.add("q", {"n": 0}, groupId="g", delay=300)
     for number in (1, 2):
@@ -178,6 +243,27 @@ def test_a_group_keeps_its_order_although_its_first_job_was_delayed(t):
     until("the first job is due", lambda: t.server.state("q", first) == "waiting")
     assert "same millisecond" not in bring_back(remove_all(t, "waiting"))
     assert work(t, 3) == [0, 1, 2]
+
+
+@on("bunqueue", "onceover")
+def test_a_job_that_is_still_delayed_keeps_its_place_in_its_group(t):
+    for number in range(3):
+        t.server.add("q", {"n": number}, groupId="g", delay=0 if number else HOUR)
+    bring_back(remove_all(t, "waiting", "delayed"))
+    run(*in_queue(t, "promote", "--all", "--yes"))
+    assert work(t, 3) == [0, 1, 2]
+
+
+def test_the_local_ui_keeps_the_order_of_a_group(broker):
+    with broker.connect() as wire:
+        for number in range(3):
+            wire.call("PUSH", queue="q", data={"n": number}, groupId="g", delay=0 if number else HOUR)
+        ui = Session(broker, SimpleNamespace(address=lambda port: None), broker, "q")
+        removal = {"action": "remove", "jobs": {"by": "matching", "filter": ""}}
+        change = ui.change("bulkJobs", **removal, plan=ui.rpc("jobsPreview", **removal)["plan"])["savedChange"]
+        confirm(ui, "bringBack", id=change)
+        wire.call("PromoteJobs", queue="q")
+        assert [job["data"]["n"] for job in wire.call("PULLB", queue="q", count=9)["jobs"]] == [0, 1, 2]
 
 
 @on("bunqueue")

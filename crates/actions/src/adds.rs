@@ -174,6 +174,9 @@ impl Warnings {
             losses.push(SCHEDULE_ID.to_owned());
         }
         losses.extend(plan.prediction.consequences.iter().map(Consequence::to_string));
+        if decision.creates_work() && plan.request.source_job.as_ref().is_some_and(|job| job.may_have_succeeded) {
+            losses.push(Consequence::MayHaveSucceeded.to_string());
+        }
         // The status and the age of the original add say nothing about a new payload.
         let status =
             if plan.has_new_payload { StatusReport::default() } else { original_status(backend, plan).await? };

@@ -1,5 +1,6 @@
 //! Finds the refusals of a server before a change is sent.
 
+use crate::bunqueue::excess::Excess;
 use crate::bunqueue::features::{Feature, UPGRADE};
 use crate::bunqueue::{deferred, keep_last, limits, postgres};
 use crate::{Client, Push, ServerKind};
@@ -16,7 +17,8 @@ impl Client {
         let push = Push::from(request);
         match self.kind() {
             ServerKind::Bunqueue => {
-                limits::check(self, &push)?;
+                let fitted = Excess::of(self, request).map(|excess| Push::from(&excess.request));
+                limits::check(self, fitted.as_ref().unwrap_or(&push))?;
                 if is_duplicate {
                     let mut is_deferred = false;
                     if let Some(owner) = deferred::read_owner(self, request).await? {

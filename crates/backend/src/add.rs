@@ -194,7 +194,7 @@ pub struct AddResult {
     pub former_owners: Vec<crate::FormerOwner>,
     /// [`Guarded`](crate::Guarded) sets this.
     pub overwrote_deferred_add: bool,
-    /// Whether a replace stopped halfway: the former owner may still be in the queue, or was removed although no job was created.
+    /// Whether an add of several steps stopped halfway, as its notes explain. For example, a replaced owner may still be in the queue.
     pub is_partial: bool,
     /// [`Guarded`](crate::Guarded) takes and saves this.
     pub late_copy: Option<crate::saved::LateCopy>,

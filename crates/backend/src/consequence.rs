@@ -113,9 +113,9 @@ pub enum Consequence {
     /// A promoted job has children that it has not waited for.
     #[strum(to_string = "The job has unfinished children, and fails if it finishes before they do.")]
     RunsBeforeChildren,
-    /// A retry repeats a failed job whose handler kept running after a stall.
+    /// A retry or replay repeats a failed job whose handler kept running after a stall.
     #[strum(
-        to_string = "The job stalled before it failed, so its handler may have succeeded. A retry may repeat that work."
+        to_string = "The job stalled before it failed, so its handler may have succeeded. Running it again may repeat that work."
     )]
     MayHaveSucceeded,
     /// A retry puts a bunqueue job back under its `ttl`, which does not apply to a finished job.

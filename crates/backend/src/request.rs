@@ -1,8 +1,8 @@
 //! An add as it is sent, and the original add that a replay starts from.
 
 use crate::{
-    Add, Backend, BoxFuture, Capability, Dedup, Error, ErrorKind, Guarded, Job, JobAction, NewJob, QueueName, Refusal,
-    Result,
+    Add, Backend, BoxFuture, Capability, Consequence, Dedup, Error, ErrorKind, Guarded, Job, JobAction, NewJob,
+    QueueName, Refusal, Result,
 };
 use onceover_engine::api::effects::AddRecord;
 use onceover_engine::model::job_spec::Payload;
@@ -46,11 +46,13 @@ pub struct AddRequest {
 pub struct SourceJob {
     pub id: String,
     pub added_at: i64,
+    /// See [`Consequence::MayHaveSucceeded`].
+    pub may_have_succeeded: bool,
 }
 
 impl SourceJob {
     pub(crate) fn of(job: &Job) -> Option<SourceJob> {
-        Some(SourceJob { id: job.id.clone(), added_at: job.added_at? })
+        Some(SourceJob { id: job.id.clone(), added_at: job.added_at?, may_have_succeeded: false })
     }
 }
 
@@ -223,7 +225,8 @@ impl Guarded {
 
     async fn complete_from_job(&self, logged: Option<OriginalAdd>, job: &Job, with_data: bool) -> Result<OriginalAdd> {
         // A job can join a flow after its add.
-        let refusal = self.job_replay_refusal(job).await?;
+        let links = self.links_of(job, &[JobAction::Replay]).await?;
+        let refusal = JobAction::Replay.job_refusal(job.state, &links);
         let original = match logged {
             Some(logged) => logged,
             None => OriginalAdd {
@@ -234,7 +237,11 @@ impl Guarded {
         // On Redis, an add's options can name a parent or group that its job does not have. But a BullMQ 5 worker applies `repeat`.
         let by_options = original.refusal.filter(|found| !self.system().is_on_redis() || *found == Refusal::Scheduled);
         let refusal = refusal.or(by_options);
-        self.with_payload_of(OriginalAdd { refusal, ..original }, job, with_data).await
+        let mut original = self.with_payload_of(OriginalAdd { refusal, ..original }, job, with_data).await?;
+        if let Some(source) = &mut original.request.source_job {
+            source.may_have_succeeded = links.consequences.contains(&Consequence::MayHaveSucceeded);
+        }
+        Ok(original)
     }
 
     /// Takes the job's payload if the add log has only part of it.

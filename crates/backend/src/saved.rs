@@ -368,7 +368,8 @@ impl Guarded {
                 copy.to_mut().job.runs_at = Some(now.saturating_add(delay as i64));
             }
             // The add's own time is not recorded, but it came before its removal.
-            source_job = copy.job.removed_at.map(|added_at| SourceJob { id: copy.job.id.clone(), added_at });
+            let id = copy.job.id.clone();
+            source_job = copy.job.removed_at.map(|added_at| SourceJob { id, added_at, may_have_succeeded: false });
         }
         let request = self.backend.request_of_copy(&copy, now)?;
         Ok(AddRequest { queue: self.queue_of_copy(&copy.job.queue), source_job, ..request })

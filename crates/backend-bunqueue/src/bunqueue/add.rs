@@ -1,6 +1,7 @@
 //! Sends an add. bunqueue has no conditional add, so [`AddRequest::may_delete`] is checked just before, and an add with `replace` is
 //! sent in a form that cannot delete another job.
 
+use super::excess::Excess;
 use super::features::Feature;
 use super::keys::owner_id;
 use super::sent_add::SentAdd;
@@ -62,6 +63,17 @@ pub(super) async fn release_key_of(client: &Client, owner: &Job) -> Result<bool,
 }
 
 pub async fn send(client: &Client, request: &AddRequest) -> Result<Option<AddResult>, Error> {
+    let excess = Excess::of(client, request);
+    let mut added = send_within_limits(client, excess.as_ref().map_or(request, |excess| &excess.request)).await?;
+    if let Some(excess) = excess
+        && let Some(added) = &mut added
+    {
+        Box::pin(excess.restore(client, added)).await;
+    }
+    Ok(added)
+}
+
+async fn send_within_limits(client: &Client, request: &AddRequest) -> Result<Option<AddResult>, Error> {
     let changed = cancelable(without_reschedule(client, request)).await?;
     let request = changed.as_ref().unwrap_or(request);
     let job = &request.job;

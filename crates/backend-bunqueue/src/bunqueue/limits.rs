@@ -4,8 +4,12 @@ use super::features::Feature;
 use crate::{Client, Push};
 use onceover_backend::Error;
 use onceover_wire::json::to_json;
+use std::ops::RangeInclusive;
 
 const DAY_MS: i64 = 86_400_000;
+pub(super) const DELAYS: RangeInclusive<i64> = 0..=365 * DAY_MS;
+/// Applies outside a group.
+pub(super) const PRIORITIES: RangeInclusive<i64> = -1_000_000..=1_000_000;
 /// JavaScript measures text in UTF-16 units.
 const NAME_UNITS_MAX: usize = 256;
 const PAYLOAD_UNITS_MAX: usize = 10 * 1024 * 1024;
@@ -28,10 +32,10 @@ pub fn check(client: &Client, Push { fields, data }: &Push) -> Result<(), Error>
     }
     // A newer server limits only the priority within a group.
     let is_limited = |field| client.lacks(Feature::WideRanges) || (field == "priority" && !fields["groupId"].is_null());
-    let priorities = if fields["groupId"].is_null() { -1_000_000..=1_000_000 } else { 0..=2_097_151 };
+    let priorities = if fields["groupId"].is_null() { PRIORITIES } else { 0..=2_097_151 };
     let ranges = [
         ("priority", &fields["priority"], priorities),
-        ("delay", &fields["delay"], 0..=365 * DAY_MS),
+        ("delay", &fields["delay"], DELAYS),
         ("ttl", &fields["ttl"], 0..=365 * DAY_MS),
         ("timeout", &fields["timeout"], 0..=DAY_MS),
         ("maxAttempts", &fields["maxAttempts"], 1..=1_000),

@@ -5,6 +5,7 @@ pub mod add;
 pub mod background;
 pub mod deferred;
 pub mod deferred_ids;
+pub mod excess;
 pub mod failed_dependents;
 pub mod failed_ids;
 pub mod features;
