@@ -9,8 +9,10 @@ from attach.test_move_safety import move
 from conformance.drivers import HOUR, TOKEN, Bunqueue
 from conformance.session import Session
 from conformance.test_replace_races import confirm_with_race, edit, replace
+from conformance.test_restored_work import bring_back, remove_all
 from conformance.test_saved_jobs import copies, in_queue, rows, run, undo
 from kit.assertions import contains, until
+from kit.broker import Broker
 from kit.proxy import Disconnect, Proxy, Relay
 
 ADD = ["add", "--key", "k", "--replace", "--delay", "1h", "--data", '{"v":"ours"}']
@@ -318,3 +320,22 @@ def test_needed_jobs_do_not_keep_newer_ones_from_being_cleaned(t, needed_by, is_
     [result] = rows(*in_queue(t, "clean", "--yes"))
     assert (result["removed"], result["kept"], result["skipped"]) == (102, 3, 0)
     assert [job for job in needed + others if t.server.state("q", job)] == needed
+
+
+def test_a_group_comes_back_in_the_order_of_an_untouched_one(t):
+    queues = ("q", "untouched")
+    for queue in queues:
+        for number in range(3):
+            t.server.add(queue, {"n": number}, groupId="g", delay=0 if number else 400)
+    time.sleep(0.5)
+    contains(bring_back(remove_all(t, "waiting", "delayed")), "Brought back 3 jobs")
+    restored, untouched = ([t.server.data(queue, t.server.take(queue)) for _ in range(3)] for queue in queues)
+    assert restored == untouched
+
+
+def test_many_jobs_do_not_overload_the_server(t):
+    """The server fails all requests beyond 144 at once, even those of other clients."""
+    with Broker() as broker, broker.connect() as wire:
+        assert wire.call("PUSHB", queue="q", jobs=[{"data": {}, "uniqueKey": f"k{number}"} for number in range(300)])["ok"]
+        contains(run("move", t.address, "--data", broker.data, "--yes").stdout, "300 jobs")
+    assert len(rows(*in_queue(t, "keys"))) == 300

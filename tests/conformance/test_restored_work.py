@@ -1,4 +1,5 @@
 """After an undo, a worker gets the same work as if nothing had been removed, or the preview says how it differs."""
+import math
 import re
 import shlex
 import time
@@ -207,6 +208,31 @@ def test_a_delay_and_a_priority_come_back_beyond_the_limits_of_an_add(t):
     contains(bring_back(remove_all(t, "waiting", "prioritized", "delayed")), "Brought back 5 jobs")
     assert (len(before), read()) == (5, before)
     assert work(t, 4) == [2, 1, 0, 3]
+
+
+@on("bunqueue")
+def test_a_parked_job_stays_delayed(t):
+    assert t.server.wire.call("ChangeDelay", id=t.server.add("q", jobId="parked"), delay=math.inf)["ok"]
+    bring_back(remove_all(t, "delayed"))
+    assert t.server.wire.call("GetJob", id="parked")["job"]["runAt"] > 1000 * time.time() + 9_000_000 * HOUR
+
+
+@on("bunqueue")
+def test_a_group_comes_back_with_priorities_that_an_add_cannot_have(t):
+    jobs = [t.server.add("q", {"n": number}, groupId="g") for number in range(3)]
+    for job, priority in ((jobs[0], 5_000_000), (jobs[2], -1)):
+        assert t.server.wire.call("ChangePriority", id=job, priority=priority)["ok"]
+    bring_back(remove_all(t, "waiting", "prioritized"))
+    assert work(t, 3) == [2, 1, 0]
+
+
+@on("bunqueue", "onceover")
+def test_a_group_keeps_its_order_whatever_its_timestamps(t):
+    for number in range(3):
+        t.server.add("q", {"n": number}, groupId="g", jobId=f"j{9 - number}", timestamp=time.time() // 0.001 - number * HOUR)
+        time.sleep(0.002)
+    bring_back(remove_all(t, "waiting"))
+    assert work(t, 3) == [0, 1, 2]
 
 
 @on("bunqueue")

@@ -1,6 +1,6 @@
 //! Reads jobs and deferred adds exactly as they are stored, and turns such copies into adds.
 
-use crate::bunqueue::deferred;
+use crate::bunqueue::{deferred, postgres};
 use crate::group::GROUP_SIZE;
 use crate::onceover::adds::AddPages;
 use crate::onceover::logged_add::{job_fields, job_query, requests};
@@ -8,7 +8,7 @@ use crate::packed::{PackedRecord, decoded_record};
 use crate::pipeline::Pipelined;
 use crate::{Client, Push, ServerKind, dead_letters, parse, replay};
 use onceover_backend::saved::{COPY_BYTES_MAX, CopyRead, JobCopy, check_size};
-use onceover_backend::{AddRequest, AddsMode, Decision, Error, ErrorKind, Job, LogSelection, Pages};
+use onceover_backend::{AddRequest, AddsMode, Decision, Error, ErrorKind, Job, JobState, LogSelection, Pages};
 use onceover_engine::model::job_spec::Payload;
 use onceover_wire::json::to_json;
 use serde_json::Value;
@@ -31,6 +31,8 @@ const TIE_FIELDS: [&str; 9] = [
 const COPIED_FIELDS: [&str; 4] = ["data", "createdAt", "runAt", "backoffConfig"];
 
 const STACK_TRACE_LIMIT_DEFAULT: u64 = 10;
+/// The start of the year 9999. It stands for the due time after `changeDelay(Infinity)`, which a record has as null.
+const NEVER_DUE: i64 = 253_370_764_800_000;
 
 /// Returns the [`JobCopy::version`] of a response to `GetJob`.
 pub(crate) fn version(record: &Value) -> String {
@@ -164,6 +166,10 @@ impl Client {
             return Ok(None);
         };
         dead_letters::complete(self, vec![&mut found.record]).await?;
+        if !found.record["groupId"].is_null() {
+            // The storage decides a group's order. If it stays unknown, the job must still be saved.
+            let _ = Box::pin(postgres::is_in_use(self)).await;
+        }
         self.copy_of(found).await
     }
 
@@ -186,7 +192,10 @@ impl Client {
         PackedRecord { record, data, generation, .. }: PackedRecord,
         exact: Option<Value>,
     ) -> CopyRead {
-        let Some(job) = parse::job(&record) else { return Ok(None) };
+        let Some(mut job) = parse::job(&record) else { return Ok(None) };
+        if job.state == JobState::Delayed {
+            job.runs_at.get_or_insert(NEVER_DUE);
+        }
         let links = replay::links(&record);
         let mut fields = exact
             .filter(Value::is_object)
@@ -196,20 +205,34 @@ impl Client {
             fields[name] = record[name].clone();
         }
         let is_in_group = !record["groupId"].is_null();
-        let queued_at = match (is_in_group, generation) {
-            (true, Some(_)) => None,
-            (true, None) => record["createdAt"].as_f64(),
-            (false, _) => record["runAt"].as_f64(),
-        };
+        let (queued_at, rank) = self.place_of(&record, is_in_group, generation);
         Ok(Some(JobCopy {
             tie: links.tie(),
             is_in_group,
-            queued_at: queued_at.unwrap_or(0.0) as i64,
-            // Generated IDs increase.
-            rank: generation.or((job.links.has_generated_id == Some(true)).then_some(0)),
+            queued_at,
+            rank,
             version: version(&record),
             ..packed_copy(job, copy_options(fields), data?.map(|data| data[..].into()))?
         }))
+    }
+
+    /// Returns a job's [`JobCopy::queued_at`] and [`JobCopy::rank`].
+    fn place_of(&self, record: &Value, is_in_group: bool, generation: Option<i64>) -> (i64, Option<i64>) {
+        let created_at = parse::timestamp(&record["createdAt"]);
+        // Generated IDs increase.
+        let rank = generation.or(record["customId"].is_null().then_some(0));
+        if !is_in_group {
+            return (parse::timestamp(&record["runAt"]).unwrap_or(0), rank);
+        }
+        let queued_at = if generation.is_some() {
+            None
+        } else if self.uses_postgres.get() == Some(&true) {
+            parse::timestamp(&record["runAt"])
+        } else {
+            // A program can set the creation time itself.
+            parse::timestamp(&record["timeline"][0]["timestamp"]).or(created_at)
+        };
+        (queued_at.unwrap_or(0), rank.or(created_at))
     }
 
     /// An Onceover broker returns a deferred add only from its add log.

@@ -42,8 +42,8 @@ pub(crate) const DEDUP_OPTIONS: [(&str, &str); 5] = [
     ("keepLastIfActive", "deduplicationKeepLastIfActive"),
     ("reschedule", "deduplicationReschedule"),
 ];
-const UNKNOWN_DELAY: &str = "The job was added with a delay, which the server overwrote when the job was retried. Retry the job, or \
-    add it again with `onceoverd add --delay`.";
+const UNKNOWN_DELAY: &str = "The server has overwritten the job's original delay, because the job was retried or its delay was \
+    changed. Retry or promote the job, or add it again with `onceoverd add --delay`.";
 
 impl Client {
     pub(crate) async fn rebuild_add(&self, job: &Job, with_data: bool) -> Result<OriginalAdd, Error> {

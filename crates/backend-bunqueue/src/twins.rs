@@ -106,7 +106,7 @@ impl Client {
             let requests: Vec<&[u8]> = requests.iter().map(|request| &request[..]).collect();
             // `send_all` does not reconnect, and another task's request may have lost the connection.
             self.connection.query(json!({ "cmd": "Ping" })).await?;
-            let responses = self.connection.send_all(&requests, &|| true).await?;
+            let responses = self.send_all(&requests, &|| true).await?;
             for (id, response) in ids.iter().zip(responses.into_iter().flatten()) {
                 let response = match response {
                     Err(rejection) if rejection.is_not_found() && self.name_forms(id).len() > 1 => {

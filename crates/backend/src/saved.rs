@@ -133,9 +133,10 @@ pub struct JobCopy {
     /// See [`AddRequest::is_bullmq`].
     pub is_bullmq: bool,
     pub is_lifo: bool,
-    /// Whether the job is in a bunqueue group, whose due jobs run in the order of their adds, not of their due times.
+    /// Whether the job is in a bunqueue group. Only `queued_at` and `rank` then give its place, whatever the order of a list.
     pub is_in_group: bool,
-    /// The time by which the server orders the job. For a job in a group, its creation time, or 0 if `rank` alone gives its place.
+    /// The time by which the server orders the job. In a group, that is the time of the add, except on PostgreSQL. It is 0 if
+    /// `rank` alone gives the place.
     pub queued_at: i64,
     /// Orders the jobs with the same `queued_at`, before their IDs do. `None` if only the order of a list shows that.
     pub rank: Option<i64>,

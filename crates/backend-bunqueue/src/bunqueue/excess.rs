@@ -1,37 +1,33 @@
 //! Replays a job whose delay or priority was changed beyond the limits of an add. The server limits `PUSH`, but not `ChangeDelay` or
 //! `ChangePriority`, so the job is added within the limits and then changed.
 
-use super::features::Feature;
-use super::limits::{DELAYS, PRIORITIES};
+use super::limits::out_of_range;
 use crate::{Client, Push};
 use onceover_backend::{AddRequest, AddResult, Decision};
-use serde_json::{Value, json};
+use serde_json::json;
 
 /// A request that fits the limits, and the values that did not.
 pub struct Excess {
     pub request: AddRequest,
     /// Each has a command, the name of its field, and the value.
-    changes: Vec<(&'static str, &'static str, Value)>,
+    changes: Vec<(&'static str, &'static str, f64)>,
 }
 
 impl Excess {
     /// Returns `None` if the request needs no change, or does not come from a job.
     pub fn of(client: &Client, request: &AddRequest) -> Option<Excess> {
-        if request.source_job.is_none() || !client.lacks(Feature::WideRanges) {
-            return None;
-        }
+        request.source_job.as_ref()?;
         let mut fields = Push::from(request).fields;
-        let mut ranges = vec![("ChangeDelay", "delay", DELAYS)];
-        if fields["groupId"].is_null() {
-            ranges.push(("ChangePriority", "priority", PRIORITIES));
-        }
         let mut changes = Vec::new();
-        for (command, field, range) in ranges {
-            let Some(value) = fields[field].as_f64() else { continue };
-            if !range.contains(&(value as i64)) {
-                fields[field] = (value as i64).clamp(*range.start(), *range.end()).into();
-                changes.push((command, field, value.into()));
-            }
+        for (field, range) in out_of_range(client, &fields) {
+            let command = match field {
+                "delay" => "ChangeDelay",
+                "priority" => "ChangePriority",
+                _ => continue,
+            };
+            let value = fields[field].as_f64()?;
+            fields[field] = (value as i64).clamp(*range.start(), *range.end()).into();
+            changes.push((command, field, value));
         }
         if changes.is_empty() {
             return None;

@@ -81,12 +81,8 @@ impl Server {
                 let Some(&lowest) = pending.first() else { return Ok(responses.into_iter().flatten().collect()) };
                 first = lowest;
                 let encoded: Vec<&[u8]> = pending.iter().map(|index| &commands[*index][..]).collect();
-                let received = self
-                    .client
-                    .connection()
-                    .send_all(&encoded, &|| !self.progress.is_canceled())
-                    .await
-                    .map_err(failed)?;
+                let received =
+                    self.client.send_all(&encoded, &|| !self.progress.is_canceled()).await.map_err(failed)?;
                 let is_rate_limited = received.iter().any(Option::is_none);
                 for (index, response) in pending.into_iter().zip(received) {
                     responses[index] = response;
