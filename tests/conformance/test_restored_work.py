@@ -212,6 +212,7 @@ def test_a_delay_and_a_priority_come_back_beyond_the_limits_of_an_add(t):
 
 @on("bunqueue")
 def test_a_parked_job_stays_delayed(t):
+    """bunqueue 2.9.5 accepts an infinite delay, and 2.10 does not."""
     assert t.server.wire.call("ChangeDelay", id=t.server.add("q", jobId="parked"), delay=math.inf)["ok"]
     bring_back(remove_all(t, "delayed"))
     assert t.server.wire.call("GetJob", id="parked")["job"]["runAt"] > 1000 * time.time() + 9_000_000 * HOUR
@@ -237,7 +238,7 @@ def test_a_group_keeps_its_order_whatever_its_timestamps(t):
 
 @on("bunqueue")
 def test_a_priority_that_was_not_restored_is_named(t):
-    t.server.wire.call("ChangePriority", id=t.server.add("q"), priority=2_000_000)
+    t.server.wire.call("ChangePriority", id=t.server.add("q", groupId="g"), priority=3_000_000)
     command = remove_all(t, "prioritized")
 
     def disconnect(chunk):
@@ -245,9 +246,9 @@ def test_a_priority_that_was_not_restored_is_named(t):
             raise Disconnect
 
     t.proxy.on_request = disconnect
-    contains(bring_back(command, code=3), "Brought back 1 job", "Set it to 2000000")
+    contains(bring_back(command, code=3), "Brought back 1 job", "Set it to 3000000")
     contains(bring_back(command, code=3), "already brought back")
-    assert [job["priority"] for job in t.server.wire.call("GetJobs", queue="q")["jobs"]] == [1_000_000]
+    assert [job["priority"] for job in t.server.wire.call("GetJobs", queue="q")["jobs"]] == [2_097_151]
 
 
 @on("bunqueue", "onceover")
