@@ -211,6 +211,17 @@ def test_a_delay_and_a_priority_come_back_beyond_the_limits_of_an_add(t):
 
 
 @on("bunqueue")
+def test_a_replay_exceeds_the_limits_only_with_the_jobs_own_priority(t):
+    job = t.server.add("q", groupId="g")
+    assert t.server.wire.call("ChangePriority", id=job, priority=3_000_000)["ok"]
+    t.connect(allow_changes=True)
+    form = t.draft(job)
+    contains(t.rpc("dryRun", **{**form, "priority": 4_000_000})["why"], "must be between")
+    t.change("sendAdd", **form)
+    assert [found["priority"] for found in t.server.wire.call("GetJobs", queue="q")["jobs"]] == [3_000_000] * 2
+
+
+@on("bunqueue")
 def test_a_parked_job_stays_delayed(t):
     """bunqueue 2.9.5 accepts an infinite delay, and 2.10 does not."""
     assert t.server.wire.call("ChangeDelay", id=t.server.add("q", jobId="parked"), delay=math.inf)["ok"]

@@ -349,6 +349,12 @@ impl Writer for BrokerBackend {
         let mut request = self.client.edited(base, edits)?;
         // Our decoder's rules differ from bunqueue's in details.
         if self.client.kind() == ServerKind::Bunqueue {
+            // A replay may exceed the limits only with the job's own values.
+            if let Some(job) = &edits.job
+                && (job.priority != base.job.priority || job.delay_ms != base.job.delay_ms)
+            {
+                bunqueue::limits::check(&self.client, &Push::from(&request))?;
+            }
             bunqueue::keys::match_held_type(&self.client, &mut request).await?;
             bunqueue::held_id::match_held_type(&self.client, &mut request).await?;
             let mut prepared = PreparedAdd::from(request);
