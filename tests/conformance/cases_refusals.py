@@ -97,7 +97,7 @@ def replay_after_retry(t):
     if not isinstance(t.server, Bunqueue):
         same(t.server.state(t.queue, t.cli("replay", job, "--yes")[0]["job"]), "delayed")
     else:
-        contains(stderr(t, "replay", job, "--yes"), "added with a delay")
+        contains(stderr(t, "replay", job, "--yes"), "overwritten the job's original delay")
         same(len(t.cli("jobs")), 1)
 
 
