@@ -128,8 +128,8 @@ impl Model {
         let ready = || (0..self.jobs.len()).filter(is_ready);
         let order = |at: &Generation| (-self.jobs[*at].priority, self.jobs[*at].run_at, *at);
         let ungrouped = || ready().filter(|at| self.jobs[*at].group().is_none()).min_by_key(order);
-        // Within a group, a lower priority number comes first.
-        let lane_order = |at: &Generation| (self.jobs[*at].priority, self.jobs[*at].run_at, *at);
+        // Within a group, a lower priority number comes first, and then an earlier add.
+        let lane_order = |at: &Generation| (self.jobs[*at].priority, *at);
         let of_group = |of| ready().filter(|at| self.jobs[*at].group() == Some(of)).min_by_key(lane_order);
         match options.affinity {
             Affinity::Ungrouped => ungrouped(),
