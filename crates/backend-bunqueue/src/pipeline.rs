@@ -18,6 +18,8 @@ use tokio::io::AsyncWriteExt;
 
 /// By default, bunqueue runs 16 PostgreSQL operations at once and queues 128. Beyond that, it fails the requests of all its clients.
 const POSTGRES_COMMANDS_MAX: usize = 16;
+/// Fits that queue too, because the detection of PostgreSQL depends on timing and can miss it.
+const COMMANDS_MAX: usize = 128;
 
 impl Client {
     /// Sends MessagePack commands in as few round trips as the server can take, and returns their responses in order.
@@ -28,11 +30,10 @@ impl Client {
         commands: &[&[u8]],
         keep_waiting: &(dyn Fn() -> bool + Sync),
     ) -> Result<Vec<Option<Response>>, Error> {
-        if commands.len() <= POSTGRES_COMMANDS_MAX || !Box::pin(postgres::is_in_use(self)).await? {
-            return self.connection.send_all(commands, keep_waiting).await;
-        }
+        let is_postgres = commands.len() > POSTGRES_COMMANDS_MAX && Box::pin(postgres::is_in_use(self)).await?;
+        let size = if is_postgres { POSTGRES_COMMANDS_MAX } else { COMMANDS_MAX };
         let mut responses = Vec::with_capacity(commands.len());
-        for chunk in commands.chunks(POSTGRES_COMMANDS_MAX) {
+        for chunk in commands.chunks(size) {
             responses.extend(self.connection.send_all(chunk, keep_waiting).await?);
         }
         Ok(responses)
