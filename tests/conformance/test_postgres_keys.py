@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from attach.bunqueue_servers import Postgres
+from attach.bunqueue_servers import Postgres, Server
 from attach.test_move_safety import move
 from conformance.drivers import HOUR, TOKEN, Bunqueue
 from conformance.session import Session
@@ -333,9 +333,25 @@ def test_a_group_comes_back_in_the_order_of_an_untouched_one(t):
     assert restored == untouched
 
 
-def test_many_jobs_do_not_overload_the_server(t):
-    """The server fails all requests beyond 144 at once, even those of other clients."""
-    with Broker() as broker, broker.connect() as wire:
-        assert wire.call("PUSHB", queue="q", jobs=[{"data": {}, "uniqueKey": f"k{number}"} for number in range(300)])["ok"]
-        contains(run("move", t.address, "--data", broker.data, "--yes").stdout, "300 jobs")
-    assert len(rows(*in_queue(t, "keys"))) == 300
+def test_many_jobs_do_not_overload_the_server(running):
+    """The server fails the requests of all its clients beyond 144 operations. Onceover opens two connections, so one gets half."""
+    env = {"BUNQUEUE_POSTGRES_MAX_CONCURRENT_OPERATIONS": "16", "BUNQUEUE_POSTGRES_MAX_QUEUED_OPERATIONS": "56"}
+    responses = []
+
+    def ask(command, *args):
+        done = run(command, f"bunqueue://127.0.0.1:{proxy.port}", *args, code=None, AUTH_TOKENS=TOKEN)
+        # A search recovers from a failed page, so only the responses show the harm.
+        assert b"".join(responses).count(b"Internal server error") == 0, command
+        return done.stdout + done.stderr
+
+    with Server(running(start_postgres).create_database(), env) as server, Proxy(server.port, on_response=responses.append) as proxy:
+        server.wire.call("PUSH", queue="q", data={}, uniqueKey="k")
+        finished = server.wire.call("PULL", queue="q", owner="worker")
+        assert server.wire.call("ACK", id=finished["job"]["id"], token=finished["token"])["ok"]
+        owner = server.wire.call("PUSH", queue="q", data={}, uniqueKey="k")["id"]
+        with Broker() as broker, broker.connect() as wire:
+            assert wire.call("PUSHB", queue="q", jobs=[{"data": {}, "uniqueKey": f"k{number}"} for number in range(500)])["ok"]
+            contains(ask("move", "--data", broker.data, "--yes"), "500 jobs")
+        contains(ask("why", "k", "--queue", "q", "--json"), owner)
+        assert ask("keys", "--queue", "q", "--json").count('"owner"') == 501
+        contains(ask("remove", "--queue", "q", "--state", "waiting", "--all", "--yes"), "501 jobs")

@@ -175,7 +175,7 @@ impl Connection {
     ///
     /// Waits for the server's rate limit while `keep_waiting` returns true. After that, commands that were not executed have no
     /// response.
-    pub(crate) async fn send_all(
+    pub async fn send_all(
         &self,
         commands: &[&[u8]],
         keep_waiting: &(dyn Fn() -> bool + Sync),

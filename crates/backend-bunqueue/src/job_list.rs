@@ -17,7 +17,10 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 /// Keeps an unexpected page of 1 MB jobs below the size at which bunqueue drops the connection.
-pub(crate) const PAGE_ROWS_MAX: u64 = 50;
+///
+/// On PostgreSQL, each row is also a database operation, and all start at once. By default, the server fails the requests of all its
+/// clients beyond 144 operations. It limits a connection to 50 commands at once, but not the rows of one command.
+pub const PAGE_ROWS_MAX: u64 = 50;
 /// How many jobs at the start of a list are cached.
 const CACHED_ROWS_MAX: usize = 200;
 /// Cached jobs that one download confirms.

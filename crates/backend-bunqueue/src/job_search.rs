@@ -1,8 +1,8 @@
 //! Pages through a job list for a search, which needs the server's records instead of rows.
 
-use crate::Client;
-use crate::job_list::{identities, state_names};
+use crate::job_list::{PAGE_ROWS_MAX, identities, state_names};
 use crate::page_size::size_of_value;
+use crate::{Client, ServerKind};
 use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Error, JobState, ListCursor};
@@ -12,6 +12,8 @@ use serde_json::{Value, json};
 pub(crate) const UNFINISHED: [JobState; 5] = [Waiting, Prioritized, Delayed, WaitingChildren, Active];
 /// Pages overlap, so each needs at least two rows.
 const PAGE_ROWS_MIN: u64 = 2;
+/// Onceover rejects a page that is too large, so its pages can be longer than bunqueue's.
+const ONCEOVER_PAGE_ROWS_MAX: u64 = 250;
 
 /// Lists the newest jobs first. Workers take the oldest ones, which does not shift the others in this order.
 pub(crate) struct JobSearch<'a> {
@@ -31,7 +33,11 @@ pub(crate) struct SearchPage {
 }
 
 impl<'a> JobSearch<'a> {
-    pub fn new(client: &'a Client, queue: &'a str, states: &[JobState], page_rows_max: u64) -> JobSearch<'a> {
+    pub fn new(client: &'a Client, queue: &'a str, states: &[JobState]) -> JobSearch<'a> {
+        let page_rows_max = match client.kind() {
+            ServerKind::Onceover => ONCEOVER_PAGE_ROWS_MAX,
+            ServerKind::Bunqueue => PAGE_ROWS_MAX,
+        };
         let states = states.iter().copied().flat_map(state_names).collect();
         JobSearch {
             client,

@@ -51,6 +51,7 @@ mod watch;
 
 pub use crate::address::{Address, Security};
 pub use crate::backend::BrokerBackend;
+pub use crate::bunqueue::postgres::is_in_use as uses_postgres;
 pub use crate::cache::Row;
 pub use crate::connection::Connection;
 pub use crate::copies::{copy_options, packed_copy};
@@ -58,7 +59,7 @@ pub use crate::dependencies::{DEPENDENCIES_MAX, refresh_limit};
 pub use crate::flow_nodes::flow_node;
 pub use crate::flow_push::FlowPush;
 pub use crate::identity::Identity;
-pub use crate::job_list::JobList;
+pub use crate::job_list::{JobList, PAGE_ROWS_MAX};
 pub use crate::link::{Link, base_path};
 pub use crate::onceover::logged_add::original_of_logged;
 pub use crate::onceover::redis::RedisSummary;

@@ -1,12 +1,9 @@
 //! Sends many commands in one round trip. bunqueue responds in any order, so each command carries its index as `reqId`.
 
-use crate::Client;
-use crate::bunqueue::postgres;
 use crate::connection::{Received, read_with_body, with_timeout};
 use crate::response::{Response, is_rate_limited};
 use crate::transport::Stream;
 use bytes::{BufMut, Bytes, BytesMut};
-use onceover_backend::Error;
 use onceover_backend::budget::Backoff;
 use onceover_backend::response_time::record_response;
 use onceover_wire::frame::{FrameDecoder, write_frame};
@@ -15,30 +12,6 @@ use serde_json::json;
 use std::collections::BTreeSet;
 use std::io;
 use tokio::io::AsyncWriteExt;
-
-/// By default, bunqueue runs 16 PostgreSQL operations at once and queues 128. Beyond that, it fails the requests of all its clients.
-const POSTGRES_COMMANDS_MAX: usize = 16;
-/// Fits that queue too, because the detection of PostgreSQL depends on timing and can miss it.
-const COMMANDS_MAX: usize = 128;
-
-impl Client {
-    /// Sends MessagePack commands in as few round trips as the server can take, and returns their responses in order.
-    ///
-    /// Waits for the rate limit while `keep_waiting` returns true. After that, commands that were not executed have no response.
-    pub async fn send_all(
-        &self,
-        commands: &[&[u8]],
-        keep_waiting: &(dyn Fn() -> bool + Sync),
-    ) -> Result<Vec<Option<Response>>, Error> {
-        let is_postgres = commands.len() > POSTGRES_COMMANDS_MAX && Box::pin(postgres::is_in_use(self)).await?;
-        let size = if is_postgres { POSTGRES_COMMANDS_MAX } else { COMMANDS_MAX };
-        let mut responses = Vec::with_capacity(commands.len());
-        for chunk in commands.chunks(size) {
-            responses.extend(self.connection.send_all(chunk, keep_waiting).await?);
-        }
-        Ok(responses)
-    }
-}
 
 pub(crate) struct Pipelined {
     pub response: Response,

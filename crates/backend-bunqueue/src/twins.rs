@@ -8,7 +8,7 @@ use crate::change::key_taken;
 use crate::job_search::{JobSearch, UNFINISHED};
 use crate::packed::pack;
 use crate::page_size::size_of_value;
-use crate::{Client, ServerKind, job_list};
+use crate::{Client, ServerKind};
 use bytes::BytesMut;
 use onceover_backend::JobState::{Active, Delayed, Prioritized, Waiting, WaitingChildren};
 use onceover_backend::{Error, JobState, TwinSearch};
@@ -20,8 +20,6 @@ const LISTS: [&[JobState]; 2] = [&[Active], &UNFINISHED];
 /// For older servers, in the order in which jobs pass through the states. An active job can return to any of the others.
 const SINGLE_STATE_LISTS: [&[JobState]; 6] =
     [&[Active], &[WaitingChildren], &[Delayed], &[Prioritized], &[Waiting], &[Active]];
-/// Onceover rejects a page that is too large, so its pages can be longer than bunqueue's.
-const ONCEOVER_PAGE_ROWS_MAX: u64 = 250;
 /// Jobs that are read by ID on bunqueue. A preview and its confirmation together stay below the default rate limit.
 const LOOKUPS_MAX: usize = 4_000;
 
@@ -61,11 +59,7 @@ impl Client {
         states: &[JobState],
         search: &mut TwinSearch,
     ) -> Result<Vec<Vec<String>>, Error> {
-        let page_rows_max = match self.kind() {
-            ServerKind::Onceover => ONCEOVER_PAGE_ROWS_MAX,
-            ServerKind::Bunqueue => job_list::PAGE_ROWS_MAX,
-        };
-        let mut list = JobSearch::new(self, queue, states, page_rows_max);
+        let mut list = JobSearch::new(self, queue, states);
         let mut without_key = Vec::new();
         while !list.cursor.is_at_end() && search.may_list() {
             let page = list.next().await?;
@@ -106,7 +100,7 @@ impl Client {
             let requests: Vec<&[u8]> = requests.iter().map(|request| &request[..]).collect();
             // `send_all` does not reconnect, and another task's request may have lost the connection.
             self.connection.query(json!({ "cmd": "Ping" })).await?;
-            let responses = self.send_all(&requests, &|| true).await?;
+            let responses = self.connection.send_all(&requests, &|| true).await?;
             for (id, response) in ids.iter().zip(responses.into_iter().flatten()) {
                 let response = match response {
                     Err(rejection) if rejection.is_not_found() && self.name_forms(id).len() > 1 => {

@@ -79,7 +79,7 @@ struct Reader<'a> {
 impl Reader<'_> {
     /// Returns whether it has reached the end of the queue's unfinished jobs.
     async fn read_all(&mut self, queue: &str) -> Result<bool, Error> {
-        let mut list = JobSearch::new(self.client, queue, &UNFINISHED, PAGE_ROWS_MAX);
+        let mut list = JobSearch::new(self.client, queue, &UNFINISHED);
         while !list.cursor.is_at_end() && self.search.budget.may_read() {
             let page = list.next().await?;
             self.search.budget.spend(page.new_jobs, page.bytes);

@@ -3,7 +3,7 @@
 
 use super::numbers;
 use super::postgres::{self, Retried};
-use crate::job_list::{PAGE_ROWS_MAX, has_jobs};
+use crate::job_list::has_jobs;
 use crate::job_search::JobSearch;
 use crate::old_jobs::aged_from;
 use crate::{Client, ServerKind};
@@ -60,7 +60,7 @@ impl Search<'_> {
     }
 
     async fn read_failed(&mut self, queue: &str) -> Result<(), Error> {
-        let mut list = JobSearch::new(self.client, queue, &[Failed], PAGE_ROWS_MAX);
+        let mut list = JobSearch::new(self.client, queue, &[Failed]);
         while let Some(jobs) = self.next_page(&mut list).await? {
             for job in &jobs {
                 self.record(job);
@@ -71,7 +71,7 @@ impl Search<'_> {
 
     /// A parent is added before its children complete, so jobs that were added after `until` are not read.
     async fn read_retried(&mut self, queue: &str, until: i64) -> Result<(), Error> {
-        let mut list = JobSearch::new(self.client, queue, &RETRIED_STATES, PAGE_ROWS_MAX).oldest_first();
+        let mut list = JobSearch::new(self.client, queue, &RETRIED_STATES).oldest_first();
         while let Some(jobs) = self.next_page(&mut list).await? {
             for job in &jobs {
                 if job["createdAt"].as_f64() > Some(until as f64) {

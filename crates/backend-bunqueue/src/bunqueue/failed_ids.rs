@@ -5,7 +5,7 @@ use super::features::Feature;
 use super::take_key::PLACEHOLDER;
 use super::{numbers, postgres};
 use crate::job_search::JobSearch;
-use crate::{Client, job_list, parse};
+use crate::{Client, parse};
 use onceover_backend::{Error, ErrorKind, Job, JobState, hash_of};
 use serde_json::json;
 use std::collections::{HashMap, HashSet};
@@ -103,7 +103,7 @@ impl FailedIds {
     }
 
     async fn read_queue(&mut self, client: &Client, queue: &str) -> Result<(), Error> {
-        let mut list = JobSearch::new(client, queue, &[JobState::Failed], job_list::PAGE_ROWS_MAX);
+        let mut list = JobSearch::new(client, queue, &[JobState::Failed]);
         while !list.cursor.is_at_end() && self.bytes < SEARCH_BYTES_MAX && self.requests < SEARCH_REQUESTS_MAX {
             self.requests += 1;
             let page = match list.next().await {

@@ -106,7 +106,7 @@ impl KeyPages {
             requests.extend(numbers::forms(key).iter().map(|key| pack(&owner_request(&row.job.queue.name, key))));
         }
         let requests: Vec<&[u8]> = requests.iter().map(|request| &request[..]).collect();
-        let responses = self.client.send_all(&requests, &|| false).await;
+        let responses = self.client.connection().send_all(&requests, &|| false).await;
         let mut responses = responses.unwrap_or_default().into_iter();
         let mut keys = Vec::new();
         for (row, key) in lookups {

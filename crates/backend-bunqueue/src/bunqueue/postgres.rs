@@ -10,7 +10,6 @@ use onceover_backend::budget::{Backoff, ROUND_TRIP_BYTES};
 use onceover_backend::{AddRequest, Error, ErrorKind};
 use serde_json::{Value, json};
 
-const PAGE_ROWS_MAX: u64 = 256;
 const SEARCH_BYTES_MAX: usize = 4 * ROUND_TRIP_BYTES;
 
 /// Returns whether the server uses PostgreSQL. No command reports that, but only then is `GetLogs` asynchronous, so that a later
@@ -24,10 +23,10 @@ pub async fn is_in_use(client: &Client) -> Result<bool, Error> {
     }
     let logs = pack(&json!({ "cmd": "GetLogs", "id": "onceover-probe" }));
     let ping = pack(&json!({ "cmd": "Ping" }));
+    // A pipeline does not reconnect.
+    client.now().await?;
     let mut backoff = Backoff::default();
     loop {
-        // A pipeline does not reconnect.
-        client.now().await?;
         let responses = client.connection().send_all_with_bodies(&[&logs, &ping], &|| false).await?;
         if let [Some(logs), Some(ping)] = &responses[..] {
             return Ok(*client.uses_postgres.get_or_init(|| ping.position < logs.position));
@@ -92,7 +91,7 @@ pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Optio
     let mut candidate = None;
     // Behind a backlog, active jobs are the oldest ones, and an add can overwrite their deferred adds.
     for states in [&UNFINISHED[..], &[Active]] {
-        let mut list = JobSearch::new(client, queue, states, PAGE_ROWS_MAX);
+        let mut list = JobSearch::new(client, queue, states);
         let mut bytes = 0;
         while bytes < SEARCH_BYTES_MAX && !list.cursor.may_have_gaps() {
             let page = list.next().await?;

@@ -30,6 +30,13 @@ struct Added {
     bytes: usize,
 }
 
+/// A request for a page, with the expected size of its response.
+struct PageRequest {
+    request: Value,
+    jobs: usize,
+    bytes: usize,
+}
+
 impl ReadBack {
     /// Returns the server's records by ID for jobs that it has just accepted. The jobs must be sorted by queue.
     pub(super) async fn read(
@@ -49,13 +56,15 @@ impl ReadBack {
                 || (positions.len() >= MIN_JOBS_FOR_PROBE
                     && server.job_at(queue, oldest).await?.is_some_and(|job| job["id"] == *added[oldest].id));
             if has_known_positions {
-                let pages = pages(added, &positions).into_iter();
-                requests.extend(pages.map(|page| (newest_jobs(queue, page.start, page.len()), bytes(&added[page]))));
+                for page in pages(added, &positions, server.max_listed_jobs) {
+                    let request = newest_jobs(queue, page.start, page.len());
+                    requests.push(PageRequest { request, jobs: page.len(), bytes: bytes(&added[page]) });
+                }
             }
         }
         let mut missing: HashSet<&str> = jobs.iter().map(|job| &*job.local.id).collect();
         let mut records = HashMap::new();
-        for requests in round_trips(requests) {
+        for requests in round_trips(requests, server.max_listed_jobs) {
             for record in server.send(requests).await?.into_iter().flatten().flat_map(jobs_of) {
                 if let Some(id) = record["id"].as_str().and_then(|id| missing.take(id)) {
                     records.insert(id.to_owned(), record);
@@ -89,12 +98,13 @@ fn bytes(jobs: &[Added]) -> usize {
     jobs.iter().map(|job| job.bytes).sum()
 }
 
-/// Covers the positions with pages of at most `MAX_BYTES`, or of one job.
-fn pages(added: &[Added], positions: &[usize]) -> Vec<Range<usize>> {
+/// Covers the positions with pages of at most `max_jobs` and `MAX_BYTES`, or of one job.
+fn pages(added: &[Added], positions: &[usize], max_jobs: usize) -> Vec<Range<usize>> {
+    let fits = |jobs: &[Added]| jobs.len() <= max_jobs && bytes(jobs) <= MAX_BYTES;
     let mut pages: Vec<Range<usize>> = Vec::new();
     for &position in positions {
         match pages.last_mut() {
-            Some(page) if position - page.end <= MAX_GAP && bytes(&added[page.start..=position]) <= MAX_BYTES => {
+            Some(page) if position - page.end <= MAX_GAP && fits(&added[page.start..=position]) => {
                 page.end = position + 1;
             }
             _ => pages.push(position..position + 1),
@@ -103,16 +113,20 @@ fn pages(added: &[Added], positions: &[usize]) -> Vec<Range<usize>> {
     pages
 }
 
-/// Groups requests so that the expected sizes of their responses add up to at most `MAX_BYTES`.
-fn round_trips(requests: Vec<(Value, usize)>) -> Vec<Vec<Value>> {
-    let (mut trips, mut total): (Vec<Vec<Value>>, usize) = (Vec::new(), 0);
-    for (request, bytes) in requests {
-        total += bytes;
+/// Groups requests so that their responses add up to at most `max_jobs` and `MAX_BYTES`.
+fn round_trips(requests: Vec<PageRequest>, max_jobs: usize) -> Vec<Vec<Value>> {
+    let mut trips: Vec<Vec<Value>> = Vec::new();
+    let mut total_jobs = 0;
+    let mut total_bytes = 0;
+    for PageRequest { request, jobs, bytes } in requests {
+        total_jobs += jobs;
+        total_bytes += bytes;
         match trips.last_mut() {
-            Some(trip) if total <= MAX_BYTES => trip.push(request),
+            Some(trip) if total_jobs <= max_jobs && total_bytes <= MAX_BYTES => trip.push(request),
             _ => {
                 trips.push(vec![request]);
-                total = bytes;
+                total_jobs = jobs;
+                total_bytes = bytes;
             }
         }
     }

@@ -5,7 +5,7 @@ use crate::Error;
 use bytes::BytesMut;
 use onceover_backend::BoxFuture;
 use onceover_backend::Error as BackendError;
-use onceover_backend_bunqueue::{Address, Client, Identity, ServerKind};
+use onceover_backend_bunqueue::{Address, Client, Identity, PAGE_ROWS_MAX, ServerKind, uses_postgres};
 use onceover_broker::Progress;
 use onceover_connect::{ServerUrl, broker_address};
 use onceover_wire::json::write_json;
@@ -25,6 +25,8 @@ pub(super) struct Server {
     progress: Progress,
     /// Taken for the one extra connection that a canceled move may open.
     reconnect_to: Option<Address>,
+    /// The most jobs that the `GetJobs` requests of one round trip may list.
+    pub(super) max_listed_jobs: usize,
 }
 
 impl Server {
@@ -46,7 +48,9 @@ impl Server {
                 "The server does not report its uptime, which a move needs to recognize it.".into(),
             ));
         }
-        Ok(Server { client, address, progress, reconnect_to: Some(parsed) })
+        let is_postgres = uses_postgres(&client).await.map_err(failed)?;
+        let max_listed_jobs = if is_postgres { PAGE_ROWS_MAX as usize } else { usize::MAX };
+        Ok(Server { client, address, progress, reconnect_to: Some(parsed), max_listed_jobs })
     }
 
     pub(super) fn identity(&self) -> &Identity {
@@ -81,8 +85,12 @@ impl Server {
                 let Some(&lowest) = pending.first() else { return Ok(responses.into_iter().flatten().collect()) };
                 first = lowest;
                 let encoded: Vec<&[u8]> = pending.iter().map(|index| &commands[*index][..]).collect();
-                let received =
-                    self.client.send_all(&encoded, &|| !self.progress.is_canceled()).await.map_err(failed)?;
+                let received = self
+                    .client
+                    .connection()
+                    .send_all(&encoded, &|| !self.progress.is_canceled())
+                    .await
+                    .map_err(failed)?;
                 let is_rate_limited = received.iter().any(Option::is_none);
                 for (index, response) in pending.into_iter().zip(received) {
                     responses[index] = response;
