@@ -333,6 +333,18 @@ def test_a_group_comes_back_in_the_order_of_an_untouched_one(t):
     assert restored == untouched
 
 
+def test_a_preview_does_not_read_each_job_to_find_an_erased_key(t):
+    failed = t.server.add_in_state("q", "failed", key="k")
+    released = t.server.add("q", key="k")
+    run(*in_queue(t, "release", "k", "--yes"))
+    assert t.server.wire.call("GetJob", id=released)["job"]["uniqueKey"] is None
+    assert t.server.wire.call("PUSHB", queue="q", jobs=[{"data": {}}] * 100)["ok"]
+    requests = []
+    t.proxy.on_request = requests.append
+    run(*in_queue(t, "retry", failed, "--yes"))
+    assert 0 < b"".join(requests).count(b"\xa6GetJob") < 10
+
+
 def test_many_jobs_do_not_overload_the_server(running):
     """The server fails the requests of all its clients beyond 144 operations. Onceover opens two connections, so one gets half."""
     env = {"BUNQUEUE_POSTGRES_MAX_CONCURRENT_OPERATIONS": "16", "BUNQUEUE_POSTGRES_MAX_QUEUED_OPERATIONS": "56"}

@@ -78,13 +78,17 @@ impl Client {
         Ok(without_key)
     }
 
-    /// Reads jobs by their IDs. bunqueue erases a released key from the rows that it lists, but not from the job in its memory.
+    /// Reads jobs by their IDs. bunqueue erases a released key from the rows that it lists, but not from the job in its memory. On
+    /// PostgreSQL, it erases the key from both.
     ///
     /// The jobs of one page share a round trip, so their responses are about as large as that page was.
     async fn find_released_keys(&self, mut pages: Vec<Vec<String>>, search: &mut TwinSearch) -> Result<(), Error> {
         let mut seen = BTreeSet::new();
         for ids in &mut pages {
             ids.retain(|id| seen.insert(id.clone()));
+        }
+        if seen.is_empty() || postgres::is_in_use(self).await? {
+            return Ok(());
         }
         if seen.len() > LOOKUPS_MAX {
             search.budget.mark_incomplete(
