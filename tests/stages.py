@@ -110,7 +110,7 @@ EXTENDED = [
           files("attach", "server tls topology saved_connections")),
     Stage("bunqueue", "Connecting to, importing from and moving to bunqueue servers",
           files("attach", "bunqueue broker_reads import move import_values import_flows import_repeat")
-          + files("conformance", "postgres_keys new_postgres last_failure")),
+          + files("conformance", "postgres_keys postgres_load new_postgres last_failure")),
     Stage("move", "A move applies only its plan, overwrites nothing and removes only what the server has stored",
           [*files("attach", "move_safety move_plan"), "redis_server/test_front_ends.py::test_move_names_the_queues_that_stay"]),
     Stage("linux", "Process metrics, /dev/full, and commands that find an ephemeral broker by its abstract socket", [

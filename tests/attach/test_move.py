@@ -55,7 +55,7 @@ def settings(call):
     return limits["rateLimit"], limits["concurrencyLimit"], others
 
 
-def arrives(url, there):
+def arrives(url, there, is_postgres=False):
     """Moves what `fill` leaves, and compares."""
     def record(call, id_):
         job = until("the job is known", lambda: call("GetJob", id=id_).get("job"))
@@ -65,7 +65,8 @@ def arrives(url, there):
         before = {id_: record(here.call, id_) for id_ in fill(here.call)}
         told = move(broker, url, answer="n\n", code=1)
         contains(told, "4 queues, 4 waiting or delayed jobs, 1 key and 1 schedule.", "1 key with a finished job cannot be moved",
-                 "2 jobs with a parent, children or dependencies will stay", "1 deduplication rule will stay", "only in memory", "Nothing was changed")
+                 "2 jobs with a parent, children or dependencies will stay", "1 deduplication rule will stay", "Nothing was changed")
+        same("only in memory" in told, not is_postgres)
         same(there("ListQueues")["queues"], [])
         contains(move(broker, url), ": 4 jobs, 1 key and 1 schedule.")
         # Another broker of a fleet learns of it a moment later.
@@ -88,7 +89,7 @@ def test_everything():
 def test_to_a_fleet():
     """the same on PostgreSQL, seen by another broker of the fleet"""
     with Postgres() as postgres, Server(postgres) as server, Server(postgres) as other:
-        arrives(server.url, other.wire.call)
+        arrives(server.url, other.wire.call, is_postgres=True)
 
 
 def interrupt_second_batch(side):

@@ -64,7 +64,9 @@ def check_collisions(server, other_jobs):
         for name in ("nightly", "free"):
             local.call("Cron", name=name, queue="q", jobName="n", data={"from": "local"}, schedule="0 3 29 2 *")
         listed = ["(4 jobs):", *[f'"{job_id}" in queue "q"' for job_id in colliding], 'job "owner" holds the key "key"', '"nightly" in queue "q"']
-        contains(move(broker, server.url, confirm=False), f"{other_jobs} waiting or delayed jobs and 1 schedule.", "only in memory", *listed)
+        preview = move(broker, server.url, confirm=False)
+        contains(preview, f"{other_jobs} waiting or delayed jobs and 1 schedule.", *listed)
+        same("only in memory" in preview, "BUNQUEUE_POSTGRES_URL" not in server.storage)
         contains(result_of(move(broker, server.url)), f": {other_jobs} jobs and 1 schedule.", *listed)
         same(job_ids(local, "q"), sorted([*colliding, "duplicate"]))
         same([schedule["name"] for schedule in local.call("CronList")["crons"]], ["nightly"])

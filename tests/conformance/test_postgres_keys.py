@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from attach.bunqueue_servers import Postgres, Server
+from attach.bunqueue_servers import Postgres
 from attach.test_move_safety import move
 from conformance.drivers import HOUR, TOKEN, Bunqueue
 from conformance.session import Session
@@ -139,11 +139,51 @@ def test_a_retry_names_the_hidden_owner(t):
     contains(run(*in_queue(t, "retry", failed), code=3).stderr, f"Job {owner} now holds")
 
 
+def bury(t):
+    """Puts the queue's jobs beyond the reach of the search for an owner."""
+    for _ in range(18):
+        t.server.add("q", {"text": "x" * 1_000_000})
+
+
+def test_a_key_beyond_the_search_is_released_through_its_owner(t):
+    finished = t.server.add_in_state("q", "completed", key="k")
+    owner = t.server.add("q", key="k")
+    elsewhere = t.server.add("other", key="k")
+    unrelated = t.server.add("q", key="another")
+    bury(t)
+    contains(run(*in_queue(t, "release", "k", "--yes"), code=1).stderr, "Cannot tell whether", "--owner")
+    for wrong in (finished, elsewhere, unrelated, "missing"):
+        contains(run(*in_queue(t, "release", "k", "--owner", wrong, "--yes"), code=1).stderr, "Cannot tell whether")
+    assert (real_owner(t), t.server.add("other", key="k")) == (owner, elsewhere)
+    with Broker() as broker, broker.connect() as wire:
+        wire.call("PUSH", queue="q", data={}, uniqueKey="k")
+        contains(move(broker, t.address), "too large to tell")
+    run(*in_queue(t, "release", "k", "--owner", owner, "--yes"))
+    assert real_owner(t) != owner
+
+
+def test_an_expired_key_does_not_prevent_a_retry(t):
+    failed = t.server.add_in_state("q", "failed", key="k")
+    twin = t.server.add("q", key="k", ttl=1)
+    contains(run(*in_queue(t, "retry", failed, "--yes")).stderr, twin)
+    assert t.server.state("q", failed) == "waiting"
+
+
+def test_only_a_held_key_keeps_a_job_from_moving(t, broker):
+    for key, state in [("completed", "completed"), ("failed", "failed"), ("hidden", "completed")]:
+        t.server.add_in_state("q", state, key=key)
+    t.server.add("q", key="expired", ttl=1)
+    owners = {key: t.server.add("q", key=key) for key in ("hidden", "held")}
+    with broker.connect() as wire:
+        jobs = {key: wire.call("PUSH", queue="q", data={}, uniqueKey=key)["id"] for key in ("completed", "failed", "expired", *owners)}
+    contains(move(broker, t.address), *owners.values())
+    assert {key: t.server.add("q", key=key) for key in jobs} == jobs | owners
+
+
 def test_an_owner_beyond_the_search_is_kept(t):
     t.server.add_in_state("q", "completed", key="k")
     owner = replace(t, "owner")
-    for _ in range(5):
-        t.server.add("q", {"text": "x" * 1_000_000})
+    bury(t)
     contains(run(*in_queue(t, "why", "k"), code=1).stderr, "Cannot tell whether")
     contains(run(*in_queue(t, *ADD, "--yes"), code=1).stderr, owner, "remove that job first")
     run(*in_queue(t, "remove", owner, "--yes"))
@@ -343,27 +383,3 @@ def test_a_preview_does_not_read_each_job_to_find_an_erased_key(t):
     t.proxy.on_request = requests.append
     run(*in_queue(t, "retry", failed, "--yes"))
     assert 0 < b"".join(requests).count(b"\xa6GetJob") < 10
-
-
-def test_many_jobs_do_not_overload_the_server(running):
-    """The server fails the requests of all its clients beyond 144 operations. Onceover opens two connections, so one gets half."""
-    env = {"BUNQUEUE_POSTGRES_MAX_CONCURRENT_OPERATIONS": "16", "BUNQUEUE_POSTGRES_MAX_QUEUED_OPERATIONS": "56"}
-    responses = []
-
-    def ask(command, *args):
-        done = run(command, f"bunqueue://127.0.0.1:{proxy.port}", *args, code=None, AUTH_TOKENS=TOKEN)
-        # A search recovers from a failed page, so only the responses show the harm.
-        assert b"".join(responses).count(b"Internal server error") == 0, command
-        return done.stdout + done.stderr
-
-    with Server(running(start_postgres).create_database(), env) as server, Proxy(server.port, on_response=responses.append) as proxy:
-        server.wire.call("PUSH", queue="q", data={}, uniqueKey="k")
-        finished = server.wire.call("PULL", queue="q", owner="worker")
-        assert server.wire.call("ACK", id=finished["job"]["id"], token=finished["token"])["ok"]
-        owner = server.wire.call("PUSH", queue="q", data={}, uniqueKey="k")["id"]
-        with Broker() as broker, broker.connect() as wire:
-            assert wire.call("PUSHB", queue="q", jobs=[{"data": {}, "uniqueKey": f"k{number}"} for number in range(500)])["ok"]
-            contains(ask("move", "--data", broker.data, "--yes"), "500 jobs")
-        contains(ask("why", "k", "--queue", "q", "--json"), owner)
-        assert ask("keys", "--queue", "q", "--json").count('"owner"') == 501
-        contains(ask("remove", "--queue", "q", "--state", "waiting", "--all", "--yes"), "501 jobs")

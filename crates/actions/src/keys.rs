@@ -2,8 +2,8 @@
 
 use crate::{ActionError, Report, jobs, redis_name};
 use onceover_backend::{
-    Backend, Capabilities, Capability, Consequence, Error, Guarded, Intent, JobAction, JobChange, JobState, Key,
-    KeyKind, Plan, ReleaseKeys, RestoreKeys, Verdict,
+    Backend, Capabilities, Capability, Consequence, Error, ErrorKind, Guarded, Intent, JobAction, JobChange, JobDetail,
+    JobState, Key, KeyKind, Owner, Plan, ReleaseKeys, RestoreKeys, Verdict,
 };
 use onceover_connect::ServerUrl;
 use onceover_views::text::diagnosis::retry_target;
@@ -44,7 +44,13 @@ pub async fn find(
     name: &str,
     expected_owner: Option<&str>,
 ) -> Result<Key, ActionError> {
-    let Some(found) = backend.key(queue, name).await? else {
+    let found = match (backend.key(queue, name).await, expected_owner) {
+        (Err(error), Some(id)) if error.kind == ErrorKind::TooLarge => {
+            Some(find_through_owner(backend, queue, name, id).await?.ok_or(error)?)
+        }
+        (found, _) => found?,
+    };
+    let Some(found) = found else {
         let not_held = format!("Key {} is not held in {}.", visible(name), visible(queue));
         // The key is free either way, so a failed lookup only shortens the message.
         let Ok(Some(job_id)) = backend.job_id(queue, name).await else {
@@ -65,6 +71,14 @@ pub async fn find(
         ))),
         _ => Ok(found),
     }
+}
+
+/// Returns a key if the job `id` holds it. Unlike a lookup, this needs no search of the queue.
+async fn find_through_owner(backend: &dyn Backend, queue: &str, name: &str, id: &str) -> Result<Option<Key>, Error> {
+    let Some(JobDetail { job, .. }) = backend.job(queue, id).await? else { return Ok(None) };
+    let presumed = Key::new(job.queue.clone(), name, Some(Owner::from(&job)), 0);
+    let found = backend.refresh_keys(&[presumed]).await?.pop().flatten();
+    Ok(found.filter(|key| key.owner.as_ref().is_some_and(|owner| owner.id == id)))
 }
 
 /// Returns the key if its owner is in the `expected` state, or if no state is expected.

@@ -4,6 +4,7 @@
 //! reports the same state, and for at most [`CACHE_MAX_AGE`], since other fields can change without the state.
 
 use crate::bunqueue::failed_ids::FailedIds;
+use crate::bunqueue::owner_search::OwnerIndex;
 use crate::bunqueue::postgres::Retried;
 use crate::bunqueue::{deferred, numbers};
 use crate::page_size::size_of_value;
@@ -109,6 +110,8 @@ pub struct Cache {
     pub hidden_queues_note: Option<String>,
     /// The latest search for failed jobs that share an ID.
     pub failed_ids: Option<FailedIds>,
+    /// The latest search for a key's owner on PostgreSQL.
+    pub owner_index: Option<OwnerIndex>,
     /// By job ID, which is unique on a server. Only jobs that were read by their ID have details.
     jobs: HashMap<String, (Row, Option<JobDetail>)>,
     lists: HashMap<ListId, ListStart>,

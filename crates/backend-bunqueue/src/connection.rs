@@ -1,6 +1,7 @@
 //! Sends requests and reads their responses, as MessagePack frames over TCP or as JSON over HTTP.
 
 use crate::address::{Address, Security};
+use crate::bulk_lock::BulkLock;
 use crate::identity::{Identity, Pin};
 use crate::link::Link;
 use crate::pipeline::{self, Pipelined};
@@ -43,6 +44,7 @@ pub struct Connection {
     pub(crate) waits: AtomicU64,
     pub(crate) pin: Pin,
     has_responded: AtomicBool,
+    bulk_lock: BulkLock,
 }
 
 pub(crate) enum Transport {
@@ -87,12 +89,17 @@ impl Connection {
             waits: AtomicU64::new(0),
             pin: Pin::default(),
             has_responded: AtomicBool::new(false),
+            bulk_lock: BulkLock::default(),
         }
     }
 
     /// Returns another connection to the same address.
     pub(crate) fn duplicate(&self) -> Connection {
-        Connection { pin: self.pin.sibling(), ..Connection::new(self.address.clone()) }
+        Connection {
+            pin: self.pin.sibling(),
+            bulk_lock: self.bulk_lock.clone(),
+            ..Connection::new(self.address.clone())
+        }
     }
 
     pub(crate) fn is_http(&self) -> bool {
@@ -207,8 +214,9 @@ impl Connection {
         let Some(Transport::Tcp(mut stream, mut frames)) = slot.take() else {
             return Err(lost(io::Error::from(io::ErrorKind::NotConnected)));
         };
-        let responses =
-            pipeline::run(&mut stream, &mut frames, commands, max_bytes, keep_waiting).await.map_err(lost)?;
+        let responses = pipeline::run(&mut stream, &mut frames, &self.bulk_lock, commands, max_bytes, keep_waiting)
+            .await
+            .map_err(lost)?;
         *slot = Some(Transport::Tcp(stream, frames));
         if responses.iter().any(Option::is_none) && keep_waiting() {
             return Err(rate_limit::error());
@@ -352,6 +360,10 @@ impl Connection {
         request: Command<'_>,
         max_bytes: usize,
     ) -> io::Result<(Transport, Received)> {
+        let _bulk = match request {
+            Command::Tree(tree) => self.bulk_lock.for_request(tree).await,
+            Command::Packed { .. } => None,
+        };
         let exchange = async {
             match (transport, &self.address) {
                 (Transport::Tcp(stream, frames), _) => exchange_tcp(stream, frames, max_bytes, request).await,

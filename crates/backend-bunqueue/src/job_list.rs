@@ -9,6 +9,7 @@
 use crate::bunqueue::features::{Feature, UPGRADE};
 use crate::bunqueue::numbers;
 use crate::cache::{ListId, ListStart, Row};
+use crate::job_search::UNFINISHED;
 use crate::{Client, dead_letters, listed_options, parse};
 use onceover_backend::budget::PageSize;
 use onceover_backend::{Error, ErrorKind, JobState, ListCursor, Omission};
@@ -18,8 +19,7 @@ use std::time::{Duration, Instant};
 
 /// Keeps an unexpected page of 1 MB jobs below the size at which bunqueue drops the connection.
 ///
-/// On PostgreSQL, each row is also a database operation, and all start at once. By default, the server fails the requests of all its
-/// clients beyond 144 operations. It limits a connection to 50 commands at once, but not the rows of one command.
+/// On PostgreSQL, it also limits the database operations of a page. See `bulk_lock`.
 pub const PAGE_ROWS_MAX: u64 = 50;
 /// How many jobs at the start of a list are cached.
 const CACHED_ROWS_MAX: usize = 200;
@@ -303,6 +303,11 @@ pub(crate) fn state_names(state: JobState) -> Vec<&'static str> {
 /// Returns whether a response to `GetJobCounts` has jobs in a state.
 pub(crate) fn has_jobs(counts: &Value, state: JobState) -> bool {
     state_names(state).into_iter().any(|name| counts[name] != 0)
+}
+
+/// Adds up the unfinished jobs in a response to `GetJobCounts`.
+pub(crate) fn unfinished_jobs(counts: &Value) -> u64 {
+    UNFINISHED.into_iter().flat_map(state_names).filter_map(|name| counts[name].as_u64()).sum()
 }
 
 fn page_request(ListId { queue, state, is_oldest_first }: &ListId, offset: u64, limit: u64) -> Value {

@@ -7,6 +7,7 @@
 
 mod address;
 mod backend;
+mod bulk_lock;
 mod bunqueue;
 mod cache;
 mod change;
@@ -51,6 +52,7 @@ mod watch;
 
 pub use crate::address::{Address, Security};
 pub use crate::backend::BrokerBackend;
+pub use crate::bunqueue::keys::find as find_key;
 pub use crate::bunqueue::postgres::is_in_use as uses_postgres;
 pub use crate::cache::Row;
 pub use crate::connection::Connection;

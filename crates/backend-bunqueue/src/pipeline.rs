@@ -1,5 +1,6 @@
 //! Sends many commands in one round trip. bunqueue responds in any order, so each command carries its index as `reqId`.
 
+use crate::bulk_lock::BulkLock;
 use crate::connection::{Received, read_with_body, with_timeout};
 use crate::response::{Response, is_rate_limited};
 use crate::transport::Stream;
@@ -24,6 +25,7 @@ pub(crate) struct Pipelined {
 pub async fn run(
     stream: &mut Stream,
     frames: &mut FrameDecoder,
+    bulk_lock: &BulkLock,
     commands: &[&[u8]],
     max_bytes: usize,
     keep_waiting: &(dyn Fn() -> bool + Sync),
@@ -41,10 +43,12 @@ pub async fn run(
             let (fields, body) = split_map(commands[index]).ok_or(io::ErrorKind::InvalidInput)?;
             write_frame(&mut out, |out| write_with_request_id(out, fields, body, index));
         }
+        let bulk = bulk_lock.for_pipeline(pending.len()).await;
         with_timeout(stream.write_all(&out)).await?;
         with_timeout(stream.flush()).await?;
         let mut accepted = 0;
         let received = read_responses(stream, frames, &pending, max_bytes).await?;
+        drop(bulk);
         for (position, (index, response)) in received.into_iter().enumerate() {
             if !is_rate_limited(&response.tree) {
                 record_response();

@@ -1,7 +1,7 @@
 //! Searches a queue's unfinished jobs for deduplication keys. The protocol lists jobs only with their payloads.
 
 use crate::bunqueue::features::Feature;
-use crate::bunqueue::keys::owner_id;
+use crate::bunqueue::keys::{is_held_by, owner_id};
 use crate::bunqueue::numbers;
 use crate::bunqueue::postgres;
 use crate::change::key_taken;
@@ -38,7 +38,7 @@ impl Client {
             let reported = owner_id(self, queue, &key).await?;
             if postgres::is_in_use(self).await? {
                 for id in reported.iter().chain([&twin]) {
-                    if postgres::read_if_owner(self, id, &key).await?.is_some() {
+                    if is_held_by(self, id, &key).await? {
                         search.refuse(key, key_taken(id));
                         break;
                     }

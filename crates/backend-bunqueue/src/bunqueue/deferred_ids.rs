@@ -1,12 +1,11 @@
 //! Finds the custom IDs of a server's deferred adds, each of which is stored with an unfinished job.
 
 use super::{deferred, numbers};
-use crate::job_list::{PAGE_ROWS_MAX, has_jobs, state_names};
+use crate::job_list::{PAGE_ROWS_MAX, has_jobs, unfinished_jobs};
 use crate::job_search::{JobSearch, UNFINISHED};
 use crate::{Client, JobList, parse};
 use onceover_backend::budget::ROUND_TRIP_BYTES;
 use onceover_backend::{DeferredId, DeferredSearch, Error, JobState, QueueName, SearchBudget};
-use serde_json::Value;
 
 /// Each queue takes a request, which counts toward the rate limit.
 const QUICK_QUEUES_MAX: usize = 100;
@@ -49,10 +48,6 @@ pub async fn find(client: &Client, queue: &str, search: &mut DeferredSearch) -> 
         }
     }
     Ok(())
-}
-
-fn unfinished_jobs(counts: &Value) -> u64 {
-    UNFINISHED.into_iter().flat_map(state_names).filter_map(|name| counts[name].as_u64()).sum()
 }
 
 async fn queues_to_search(client: &Client, queue: &str, budget: &mut SearchBudget) -> Result<Vec<QueueName>, Error> {

@@ -2,7 +2,7 @@
 //! unfinished jobs finds them all.
 
 use super::features::{Feature, UPGRADE};
-use super::{numbers, postgres};
+use super::{numbers, owner_search, postgres};
 use crate::job_list::has_jobs;
 use crate::packed::pack;
 use crate::push::Push;
@@ -146,7 +146,7 @@ impl KeyPages {
 pub async fn find(client: &Client, queue: &str, key: &str, dependencies_max: usize) -> Result<Option<Key>, Error> {
     let mut owner = read_owner(client, queue, key).await?;
     if postgres::may_hide_owner(client, owner.as_ref()).await? {
-        match postgres::find_owner(client, queue, key).await {
+        match owner_search::find_owner(client, queue, key).await {
             Err(error) if error.kind == ErrorKind::TooLarge && may_be_owner(client, owner.as_ref()).await? => {}
             found => owner = found?,
         }
@@ -163,6 +163,12 @@ pub async fn find_again(client: &Client, key: &Key, dependencies_max: usize) -> 
         owner = postgres::read_if_owner(client, &previous.id, &key.key).await?.or(owner);
     }
     describe(client, owner, &key.key, dependencies_max).await
+}
+
+/// Returns whether the job `id` holds `key` on PostgreSQL.
+pub async fn is_held_by(client: &Client, id: &str, key: &str) -> Result<bool, Error> {
+    let Some(row) = postgres::read_if_owner(client, id, key).await? else { return Ok(false) };
+    Ok(held_key(client, &row, key, client.now().await?).await?.is_some())
 }
 
 async fn may_be_owner(client: &Client, reported: Option<&Row>) -> Result<bool, Error> {

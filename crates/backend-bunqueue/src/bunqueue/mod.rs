@@ -17,6 +17,7 @@ pub mod last_read;
 pub mod limits;
 pub mod live;
 pub mod numbers;
+pub mod owner_search;
 pub mod postgres;
 mod replace_by_id;
 mod sent_add;

@@ -1,16 +1,11 @@
 //! Works around bunqueue's PostgreSQL mode. There, `GetDeduplicationJobId` returns the first job that has the key, even one that has
 //! finished, or has been retried since, which does not take the key again. The real owner is the one other job that has it.
 
-use super::numbers;
-use crate::job_search::{JobSearch, UNFINISHED};
 use crate::packed::pack;
 use crate::{Client, Row, ServerKind, parse, rate_limit};
-use onceover_backend::JobState::Active;
-use onceover_backend::budget::{Backoff, ROUND_TRIP_BYTES};
-use onceover_backend::{AddRequest, Error, ErrorKind};
+use onceover_backend::budget::Backoff;
+use onceover_backend::{AddRequest, Error};
 use serde_json::{Value, json};
-
-const SEARCH_BYTES_MAX: usize = 4 * ROUND_TRIP_BYTES;
 
 /// Returns whether the server uses PostgreSQL. No command reports that, but only then is `GetLogs` asynchronous, so that a later
 /// `Ping` overtakes it. Most other reads are asynchronous with any storage.
@@ -83,46 +78,6 @@ pub fn is_certain_owner(row: &Row) -> bool {
 pub async fn read_if_owner(client: &Client, id: &str, key: &str) -> Result<Option<Row>, Error> {
     let Some(row) = client.row(id).await?.filter(|row| row.job.key.as_deref() == Some(key)) else { return Ok(None) };
     Ok((!has_lost_key(client, &row).await?).then_some(row))
-}
-
-/// Searches the unfinished jobs, newest first, and then the active ones. Fails with [`ErrorKind::TooLarge`] if the byte budget ends the
-/// search without a candidate.
-pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Option<Row>, Error> {
-    let mut candidate = None;
-    // Behind a backlog, active jobs are the oldest ones, and an add can overwrite their deferred adds.
-    for states in [&UNFINISHED[..], &[Active]] {
-        let mut list = JobSearch::new(client, queue, states);
-        let mut bytes = 0;
-        while bytes < SEARCH_BYTES_MAX && !list.cursor.may_have_gaps() {
-            let page = list.next().await?;
-            for job in &page.jobs {
-                if job["uniqueKey"] == key
-                    && let Some(id) = numbers::to_text(&job["id"])
-                    && let Some(row) = read_if_owner(client, &id, key).await?
-                {
-                    if is_certain_owner(&row) {
-                        return Ok(Some(row));
-                    }
-                    candidate.get_or_insert(row);
-                }
-            }
-            if list.cursor.is_at_end() {
-                if states == UNFINISHED {
-                    return Ok(candidate);
-                }
-                break;
-            }
-            bytes += page.bytes;
-        }
-    }
-    if candidate.is_some() {
-        return Ok(candidate);
-    }
-    let message = format!(
-        "Cannot tell whether key `{key}` is held. On PostgreSQL, bunqueue reports only a finished or retried job for it, and the \
-         queue is too large to search. `onceoverd keys` lists all held keys."
-    );
-    Err(Error::new(ErrorKind::TooLarge, message))
 }
 
 /// Fails if an unfinished job depends on an earlier job with an add's custom ID, which makes the server reject the add. A replacement

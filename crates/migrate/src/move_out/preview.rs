@@ -4,7 +4,7 @@ use super::journal::Journal;
 use super::outgoing::{self, JobRef};
 use super::plan::PlannedJob;
 use super::report::Problem;
-use super::server::MAX_REQUESTS;
+use super::server::{KeyOwner, MAX_REQUESTS};
 use super::survey::Survey;
 use super::{LocalQueue, Mover, queues};
 use crate::Error;
@@ -26,7 +26,7 @@ impl Mover {
     ) -> Result<String, Error> {
         let survey =
             self.survey(Survey::of_everything(queues.iter().map(|queue| queue.name.clone()).collect())).await?;
-        let mut notes = survey.notes();
+        let mut notes = survey.notes(self.server.is_postgres);
         (self.report, self.targets.seen_jobs) = (survey.report, survey.seen);
         if let Some(journal) = &interrupted {
             notes.extend(self.check_pauses(journal).await?);
@@ -60,7 +60,9 @@ impl Mover {
         notes.extend(
             with_history.map(|jobs| format!("{jobs} will move without the errors and progress of that attempt.")),
         );
-        notes.push(MEMORY_WARNING.to_owned());
+        if !self.server.is_postgres {
+            notes.push(MEMORY_WARNING.to_owned());
+        }
         Ok(format!("{}\n{}", self.report.preview(self.server.title(), queues.len() as u64), notes.join("\n")))
     }
 
@@ -136,9 +138,19 @@ impl Mover {
         let owner_ids: Vec<&str> = owners.iter().flatten().copied().collect();
         let mut exists = self.inventory.has_ids(&mut self.server, &owner_ids).await?.into_iter();
         for (job, owner) in jobs.iter().zip(owners) {
-            match owner {
-                Some(owner) if exists.next() == Some(true) => self.report.skip_job_with_key(job, owner),
-                _ => self.plan_job(job, false),
+            let Some(reported) = owner.filter(|_| exists.next() == Some(true)) else {
+                self.plan_job(job, false);
+                continue;
+            };
+            self.check_canceled()?;
+            let key = job.key.as_deref().unwrap_or_default();
+            match self.server.key_owner(&job.queue, key, reported).await? {
+                KeyOwner::None => self.plan_job(job, false),
+                KeyOwner::Job(owner) => self.report.skip_job_with_key(job, &owner),
+                KeyOwner::Unknown => {
+                    let detail = format!("the server's queue is too large to tell whether the key {key:?} is held");
+                    self.report.skip_job(Problem::KeyTaken, job, &detail);
+                }
             }
         }
         Ok(())

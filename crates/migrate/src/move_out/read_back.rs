@@ -56,7 +56,7 @@ impl ReadBack {
                 || (positions.len() >= MIN_JOBS_FOR_PROBE
                     && server.job_at(queue, oldest).await?.is_some_and(|job| job["id"] == *added[oldest].id));
             if has_known_positions {
-                for page in pages(added, &positions, server.max_listed_jobs) {
+                for page in pages(added, &positions, server.max_listed_jobs()) {
                     let request = newest_jobs(queue, page.start, page.len());
                     requests.push(PageRequest { request, jobs: page.len(), bytes: bytes(&added[page]) });
                 }
@@ -64,7 +64,7 @@ impl ReadBack {
         }
         let mut missing: HashSet<&str> = jobs.iter().map(|job| &*job.local.id).collect();
         let mut records = HashMap::new();
-        for requests in round_trips(requests, server.max_listed_jobs) {
+        for requests in round_trips(requests, server.max_listed_jobs()) {
             for record in server.send(requests).await?.into_iter().flatten().flat_map(jobs_of) {
                 if let Some(id) = record["id"].as_str().and_then(|id| missing.take(id)) {
                     records.insert(id.to_owned(), record);

@@ -3,9 +3,9 @@
 use super::Move;
 use crate::Error;
 use bytes::BytesMut;
-use onceover_backend::BoxFuture;
 use onceover_backend::Error as BackendError;
-use onceover_backend_bunqueue::{Address, Client, Identity, PAGE_ROWS_MAX, ServerKind, uses_postgres};
+use onceover_backend::{BoxFuture, ErrorKind};
+use onceover_backend_bunqueue::{Address, Client, Identity, PAGE_ROWS_MAX, ServerKind, find_key, uses_postgres};
 use onceover_broker::Progress;
 use onceover_connect::{ServerUrl, broker_address};
 use onceover_wire::json::write_json;
@@ -19,14 +19,20 @@ pub(super) const MAX_BYTES: usize = 1024 * 1024;
 /// A response, or the server's reason for refusing the command.
 pub(super) type Response = Result<Value, String>;
 
+pub(super) enum KeyOwner {
+    None,
+    Job(String),
+    /// The queue is too large to search.
+    Unknown,
+}
+
 pub(super) struct Server {
     client: Client,
     address: String,
     progress: Progress,
     /// Taken for the one extra connection that a canceled move may open.
     reconnect_to: Option<Address>,
-    /// The most jobs that the `GetJobs` requests of one round trip may list.
-    pub(super) max_listed_jobs: usize,
+    pub(super) is_postgres: bool,
 }
 
 impl Server {
@@ -49,8 +55,7 @@ impl Server {
             ));
         }
         let is_postgres = uses_postgres(&client).await.map_err(failed)?;
-        let max_listed_jobs = if is_postgres { PAGE_ROWS_MAX as usize } else { usize::MAX };
-        Ok(Server { client, address, progress, reconnect_to: Some(parsed), max_listed_jobs })
+        Ok(Server { client, address, progress, reconnect_to: Some(parsed), is_postgres })
     }
 
     pub(super) fn identity(&self) -> &Identity {
@@ -64,6 +69,24 @@ impl Server {
 
     pub(super) fn title(&self) -> &str {
         self.client.title()
+    }
+
+    /// Returns the most jobs that the `GetJobs` requests of one round trip may list.
+    pub(super) fn max_listed_jobs(&self) -> usize {
+        if self.is_postgres { PAGE_ROWS_MAX as usize } else { usize::MAX }
+    }
+
+    /// Returns the job that holds a key, given the one that the server has reported. On PostgreSQL, the server also reports a job that
+    /// has finished, or whose key has expired.
+    pub(super) async fn key_owner(&self, queue: &str, key: &str, reported: &str) -> Result<KeyOwner, Error> {
+        if !self.is_postgres {
+            return Ok(KeyOwner::Job(reported.to_owned()));
+        }
+        match Box::pin(find_key(&self.client, queue, key, 0)).await {
+            Ok(key) => Ok(key.and_then(|key| key.owner).map_or(KeyOwner::None, |owner| KeyOwner::Job(owner.id))),
+            Err(error) if error.kind == ErrorKind::TooLarge => Ok(KeyOwner::Unknown),
+            Err(error) => Err(failed(error)),
+        }
     }
 
     /// Sends MessagePack commands, which the server may execute in any order, and returns their responses in order.

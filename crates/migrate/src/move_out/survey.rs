@@ -189,9 +189,10 @@ impl Survey {
     }
 
     /// Returns a line for each kind of item that bunqueue cannot take or treats differently.
-    pub(super) fn notes(&self) -> Vec<String> {
+    pub(super) fn notes(&self, is_postgres: bool) -> Vec<String> {
         let stays = &self.stays;
-        let crowded = self.keys_per_queue.values().filter(|keys| **keys > MAX_KEYS_PER_QUEUE).count() as u64;
+        let crowded =
+            self.keys_per_queue.values().filter(|keys| !is_postgres && **keys > MAX_KEYS_PER_QUEUE).count() as u64;
         let notes = [
             (
                 crowded,
