@@ -55,11 +55,41 @@ def test_lists_that_load_together_do_not_overload_the_server(t, broker):
         scan.result()
 
 
-@pytest.mark.parametrize("options", [{}, {"timestamp": 1_000}], ids=["new", "backdated"])
-def test_the_lookups_of_an_undo_share_one_search(t, options):
+def add_backdated(t, key):
+    return t.server.add("q", key=key, timestamp=1_000, priority=1)
+
+
+def add_new(t, key):
+    t.server.add("q", key=key)
+    yield
+
+
+def add_old(t, key):
+    add_backdated(t, key)
+    yield
+
+
+def start_old_and_keep_the_count(t, key):
+    t.server.complete("q", t.server.take("q"))
+    job = add_backdated(t, key)
+    assert t.server.take("q") == job
+    yield
+
+
+def hand_over_to_old(t, key):
+    first = t.server.add("q", key=key)
+    yield
+    assert t.server.wire.call("Cancel", id=first)["ok"]
+    add_backdated(t, key)
+
+
+@pytest.mark.parametrize("take_key", [add_new, add_old, start_old_and_keep_the_count, hand_over_to_old])
+def test_the_lookups_of_an_undo_share_one_search(t, take_key):
+    """A program takes the last key during the undo, with one step before each add."""
+
     def on_request(chunk):
-        if b"\xa4PUSH" in chunk and not late:
-            late.append(t.server.add("q", key=keys[-1], **options))
+        if b"\xa4PUSH" in chunk:
+            next(steps, None)
         requests.append(chunk)
 
     keys = [f"reused{number}" for number in range(20)]
@@ -69,7 +99,8 @@ def test_the_lookups_of_an_undo_share_one_search(t, options):
         t.server.add("q", key=key, delay=HOUR)
     fill(t.server.wire, 1_000, timestamp=2_000)
     output = run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes")).stderr
-    late, requests = [], []
+    steps = take_key(t, keys[-1])
+    requests = []
     t.proxy.on_request = on_request
     done = run(*in_queue(t, "replay", "--change", output.split()[-1], "--yes"), code=3)
     contains(done.stderr, "Brought back 19 jobs", "took the key or ID after the preview")

@@ -87,8 +87,8 @@ pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Optio
         Some(end) => end,
         None => search.build_index(now).await?,
     };
-    if matches!(end, End::Limit | End::Gap) {
-        // Behind a backlog, active jobs are the oldest ones, and an add can overwrite their deferred adds.
+    // An add can overwrite an active job's deferred add. Such a job can be behind a backlog, or missing from an earlier index.
+    if matches!(end, End::Limit | End::Gap) || (is_reused && end == End::Complete) {
         search.read(&[Active], None).await?;
     }
     // A short queue is cheap to search again.
@@ -130,6 +130,8 @@ impl Search<'_> {
         match self.read(&UNFINISHED, Some(self.index.listed_at - COMMIT_DELAY_MS)).await? {
             End::Found => return Ok(Some(End::Found)),
             End::Limit | End::Gap => return Ok(None),
+            // The key has changed hands, and a deferred add can become a job with an earlier creation time.
+            End::Complete if !self.checked.is_empty() => return Ok(None),
             End::Complete => self.index.listed_at = now,
         }
         if !self.index.is_complete {
