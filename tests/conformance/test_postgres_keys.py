@@ -153,11 +153,11 @@ def test_a_key_beyond_the_search_is_released_through_its_owner(t):
     bury(t)
     contains(run(*in_queue(t, "release", "k", "--yes"), code=1).stderr, "Cannot tell whether", "--owner")
     for wrong in (finished, elsewhere, unrelated, "missing"):
-        contains(run(*in_queue(t, "release", "k", "--owner", wrong, "--yes"), code=1).stderr, "Cannot tell whether")
+        contains(run(*in_queue(t, "release", "k", "--owner", wrong, "--yes"), code=3).stderr, f"not held by job {wrong}")
     assert (real_owner(t), t.server.add("other", key="k")) == (owner, elsewhere)
     with Broker() as broker, broker.connect() as wire:
         wire.call("PUSH", queue="q", data={}, uniqueKey="k")
-        contains(move(broker, t.address), "too large to tell")
+        contains(move(broker, t.address), "too large to check")
     run(*in_queue(t, "release", "k", "--owner", owner, "--yes"))
     assert real_owner(t) != owner
 
@@ -169,14 +169,32 @@ def test_an_expired_key_does_not_prevent_a_retry(t):
     assert t.server.state("q", failed) == "waiting"
 
 
+def test_a_key_that_may_have_been_extended_is_released_for_a_retry(t):
+    failed = t.server.add_in_state("q", "failed", key="k")
+    t.server.wire.call("PUSH", queue="q", data={}, uniqueKey="k", dedup={"ttl": 1, "extend": True})
+    contains(run(*in_queue(t, "why", "k"), code=None).stdout, "does not report extensions")
+    contains(run(*in_queue(t, "retry", failed, "--yes"), code=3).stderr, "release the key")
+    run(*in_queue(t, "release", "k", "--yes"))
+    run(*in_queue(t, "retry", failed, "--yes"))
+    assert t.server.state("q", failed) == "waiting"
+
+
+@pytest.mark.parametrize(("hours", "ttl"), [(-2, HOUR), (2, 1)], ids=["past", "future"])
+def test_the_timestamp_option_does_not_change_when_a_key_expires(t, hours, ttl):
+    job = t.server.add("q", key="k", ttl=ttl, timestamp=float(int(time.time() * 1000) + hours * HOUR))
+    is_listed = job in run(*in_queue(t, "keys", "--json")).stdout
+    assert is_listed == (real_owner(t) == job) == (hours < 0)
+
+
 def test_only_a_held_key_keeps_a_job_from_moving(t, broker):
     for key, state in [("completed", "completed"), ("failed", "failed"), ("hidden", "completed")]:
         t.server.add_in_state("q", state, key=key)
     t.server.add("q", key="expired", ttl=1)
     owners = {key: t.server.add("q", key=key) for key in ("hidden", "held")}
+    keys = ["completed", "failed", "expired", *owners]
     with broker.connect() as wire:
-        jobs = {key: wire.call("PUSH", queue="q", data={}, uniqueKey=key)["id"] for key in ("completed", "failed", "expired", *owners)}
-    contains(move(broker, t.address), *owners.values())
+        jobs = {key: wire.call("PUSH", queue="q", data={}, uniqueKey=key, dedup={"ttl": HOUR})["id"] for key in keys}
+    contains(move(broker, t.address), *owners.values(), "3 keys with a TTL")
     assert {key: t.server.add("q", key=key) for key in jobs} == jobs | owners
 
 

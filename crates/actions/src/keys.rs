@@ -46,7 +46,9 @@ pub async fn find(
 ) -> Result<Key, ActionError> {
     let found = match (backend.key(queue, name).await, expected_owner) {
         (Err(error), Some(id)) if error.kind == ErrorKind::TooLarge => {
-            Some(find_through_owner(backend, queue, name, id).await?.ok_or(error)?)
+            let not_held =
+                || ActionError::Refused(format!("Key {} is not held by job {}.", visible(name), visible(id)));
+            Some(find_through_owner(backend, queue, name, id).await?.ok_or_else(not_held)?)
         }
         (found, _) => found?,
     };

@@ -34,6 +34,8 @@ pub struct Row {
     /// The custom ID of that add.
     pub(crate) deferred_id: Option<String>,
     pub(crate) retried: Retried,
+    /// The server's time of the add.
+    pub(crate) received_at: Option<i64>,
     /// The size of the record that the server sent.
     pub record_bytes: usize,
     pub read_at: Instant,
@@ -50,6 +52,7 @@ impl Row {
             deferred_version: deferred::version(record),
             deferred_id: numbers::to_text(&record[deferred::FIELD]["customId"]),
             retried: Retried::of(record),
+            received_at: parse::received_at(record),
             record_bytes: size_of_value(record),
             read_at: Instant::now(),
         })

@@ -229,8 +229,7 @@ impl Client {
         } else if self.uses_postgres.get() == Some(&true) {
             parse::timestamp(&record["runAt"])
         } else {
-            // A program can set the creation time itself.
-            parse::timestamp(&record["timeline"][0]["timestamp"]).or(created_at)
+            parse::received_at(record).or(created_at)
         };
         (queued_at.unwrap_or(0), rank.or(created_at))
     }

@@ -50,6 +50,11 @@ pub(crate) fn dedup(record: &Value) -> Dedup {
     }
 }
 
+/// Returns the server's time of a job's add. `createdAt` can come from the client.
+pub(crate) fn received_at(record: &Value) -> Option<i64> {
+    timestamp(&record["timeline"][0]["timestamp"])
+}
+
 /// Returns the state of the last step in a job record's timeline, or an empty string if it has none.
 pub(crate) fn last_state(record: &Value) -> &str {
     let last_step = record["timeline"].as_array().and_then(|steps| steps.last());

@@ -3,7 +3,6 @@
 use super::keys::owner_id;
 use crate::{Client, parse};
 use onceover_backend::{Error, ErrorKind, FormerOwner, Job};
-use serde_json::Value;
 
 /// What is known about the transfer of a key.
 pub struct Handover<'a> {
@@ -39,16 +38,11 @@ impl Handover<'_> {
         {
             return Ok(None);
         }
-        let taken_at = self.client.record(self.new_job).await?.as_ref().and_then(received_at);
-        match (received_at(&record), taken_at) {
+        let taken_at = self.client.record(self.new_job).await?.as_ref().and_then(parse::received_at);
+        match (parse::received_at(&record), taken_at) {
             (Some(at), _) if at <= taken_at.unwrap_or(self.sent_at) => Ok(Some(job)),
             (Some(_), Some(_)) => Ok(None),
             _ => Err(Error::new(ErrorKind::Unconfirmed, "Onceover cannot tell whether a newer job has reused its ID.")),
         }
     }
-}
-
-/// Returns the server's time of a job's add. `createdAt` can come from the client.
-fn received_at(record: &Value) -> Option<i64> {
-    parse::timestamp(&record["timeline"][0]["timestamp"])
 }

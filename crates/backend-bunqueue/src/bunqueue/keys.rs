@@ -286,12 +286,12 @@ async fn held_key(client: &Client, owner: &Row, key: &str, now: i64) -> Result<O
     Ok((!has_expired).then_some(key))
 }
 
-/// Describes `key` as held by a job at time `now`. The TTL counts from the job's creation, since extensions are not reported.
-fn key_of_job(Row { job, dedup, has_custom_id, deferred_version, .. }: &Row, key: &str, now: i64) -> Key {
+/// Describes `key` as held by a job at time `now`. The TTL counts from the job's add, since extensions are not reported.
+fn key_of_job(Row { job, dedup, has_custom_id, deferred_version, received_at, .. }: &Row, key: &str, now: i64) -> Key {
     let has_deferred_add = deferred_version.is_some();
     // Deferring an add removes the key's TTL.
     let ttl = if has_deferred_add { None } else { dedup.ttl_ms };
-    let expires_at = job.added_at.zip(ttl).map(|(added_at, ttl)| added_at.saturating_add_unsigned(ttl));
+    let expires_at = received_at.or(job.added_at).zip(ttl).map(|(added_at, ttl)| added_at.saturating_add_unsigned(ttl));
     let owner = Owner {
         version: job.added_at.unwrap_or_default().to_string(),
         added_at: job.added_at,

@@ -42,6 +42,7 @@ pub(super) struct JobRef {
     pub(super) queue: Arc<str>,
     /// The deduplication key that the job holds.
     pub(super) key: Option<String>,
+    pub(super) key_has_ttl: bool,
     pub(super) version: MoveVersion,
     /// Whether it has errors or progress from earlier attempts, which are not copied.
     pub(super) has_history: bool,
@@ -111,12 +112,14 @@ impl OutgoingJob {
 
 /// Returns the names of a job, if it can move.
 pub(super) fn job_ref(core: &CoreView<'_>, job: &Job) -> Option<JobRef> {
+    let key = core.engine.key_held_by(job, core.now);
     Some(JobRef {
         version: core.engine.move_version(job, core.now).ok()?,
         generation: job.generation,
         id: job.id.to_string(),
         queue: Arc::clone(&job.spec.queue),
-        key: core.engine.key_held_by(job, core.now).map(|key| String::from(&*key.key)),
+        key: key.map(|key| String::from(&*key.key)),
+        key_has_ttl: key.is_some_and(|key| key.expires_at().is_some()),
         has_history: job.attempts > 0 || job.progress > 0.0 || job.failed_reason().is_some(),
     })
 }

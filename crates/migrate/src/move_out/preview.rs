@@ -56,6 +56,8 @@ impl Mover {
             self.preview_jobs(jobs.to_vec()).await?;
         }
         self.check_canceled()?;
+        let with_ttl = counted(&[(self.report.keys_with_ttl, "key with a TTL")]);
+        notes.extend(with_ttl.map(|keys| format!("{keys} will be released early if the job finishes first.")));
         let with_history = counted(&[(self.report.with_history, "job with an earlier attempt")]);
         notes.extend(
             with_history.map(|jobs| format!("{jobs} will move without the errors and progress of that attempt.")),
@@ -148,8 +150,8 @@ impl Mover {
                 KeyOwner::None => self.plan_job(job, false),
                 KeyOwner::Job(owner) => self.report.skip_job_with_key(job, &owner),
                 KeyOwner::Unknown => {
-                    let detail = format!("the server's queue is too large to tell whether the key {key:?} is held");
-                    self.report.skip_job(Problem::KeyTaken, job, &detail);
+                    let detail = "repeat the move when that queue is shorter, or let the job run locally";
+                    self.report.skip_job(Problem::KeyUnchecked, job, detail);
                 }
             }
         }

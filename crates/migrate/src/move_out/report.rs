@@ -20,6 +20,7 @@ pub(super) enum Problem {
     InFlow,
     IdTaken,
     KeyTaken,
+    KeyUnchecked,
     Refused,
     NotStored,
     Altered,
@@ -73,6 +74,9 @@ impl Problem {
             Problem::KeyTaken => {
                 ("Kept locally because the deduplication key collides with a job on the server", "job")
             }
+            Problem::KeyUnchecked => {
+                ("Kept locally because the server's queue is too large to check the deduplication key", "job")
+            }
             Problem::Refused => ("Kept locally because the server refused the job", "job"),
             Problem::NotStored => ("Kept locally because the server accepted the job but did not store it", "job"),
             Problem::Altered => ("Kept locally because the server stored a different payload or options", "job"),
@@ -101,6 +105,7 @@ pub(super) struct Report {
     jobs: u64,
     keys: u64,
     pub(super) with_history: u64,
+    pub(super) keys_with_ttl: u64,
     pub(super) schedules: u64,
     /// Settings that were copied.
     pub(super) settings: u64,
@@ -137,6 +142,7 @@ impl Report {
         self.jobs += 1;
         self.with_history += u64::from(job.has_history);
         self.keys += u64::from(job.key.is_some());
+        self.keys_with_ttl += u64::from(job.key_has_ttl);
     }
 
     /// Records an item that is not moved. `detail` may be empty.

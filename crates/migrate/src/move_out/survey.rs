@@ -95,7 +95,6 @@ pub(super) struct Survey {
     /// Whether every job that has not been seen yet stays.
     is_after_move: bool,
     /// Keys of `jobs` that have a TTL.
-    keys_with_ttl: u64,
     keys_per_queue: BTreeMap<Arc<str>, u64>,
     stays: Stays,
 }
@@ -166,7 +165,6 @@ impl Survey {
             last = Some(key.entry);
             if self.jobs.contains(&key.owner) {
                 *self.keys_per_queue.entry(Arc::clone(core.engine.queue_name(key.queue))).or_default() += 1;
-                self.keys_with_ttl += u64::from(key.expires_at().is_some());
             } else if self.queues.contains(core.engine.queue_name(key.queue)) {
                 self.stays.keys_of_finished_jobs +=
                     u64::from(core.engine.job_by_generation(key.owner).is_none_or(|job| !job.is_live()));
@@ -199,7 +197,6 @@ impl Survey {
                 "queue with more than 1,000 keys",
                 "will lose keys: bunqueue drops the oldest above that number.",
             ),
-            (self.keys_with_ttl, "key with a TTL", "will be released early if the job finishes first."),
             (
                 stays.keys_of_finished_jobs,
                 "key with a finished job",

@@ -187,7 +187,7 @@ fn owner_notes(key: &Key, owner: &Owner) -> String {
 /// Says when the key expires. Returns `None` if it has no TTL.
 pub fn expiry(key: &Key) -> Option<String> {
     key.ttl_ms.map(|ttl| match (key.is_ttl_minimum, remaining_time(millis(ttl))) {
-        (true, _) if ttl == 0 => "Its TTL was extended, and the server does not report until when.".to_owned(),
+        (true, _) if ttl == 0 => "Its first TTL has passed, and the server does not report extensions.".to_owned(),
         (true, time) => format!("The key expires in {time}, or later if its TTL was extended."),
         (false, time) => format!("The key expires in {time}."),
     })

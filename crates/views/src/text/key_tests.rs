@@ -34,7 +34,7 @@ fn each_verdict_has_a_description() {
 fn a_minimum_ttl_is_not_stated_as_the_expiry() {
     let rows = [
         (41_000, "at least 41s", "The key expires in 41s, or later if its TTL was extended."),
-        (0, "unknown", "Its TTL was extended, and the server does not report until when."),
+        (0, "unknown", "Its first TTL has passed, and the server does not report extensions."),
     ];
     for (ttl_ms, time, sentence) in rows {
         let key = Key { is_ttl_minimum: true, ..key(JobState::Waiting, Some(ttl_ms)) };
