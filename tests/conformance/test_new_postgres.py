@@ -7,7 +7,7 @@ from conformance.driver_bunqueue_210 import Bunqueue210
 from conformance.drivers import HOUR
 from conformance.session import Session
 from conformance.test_new_bunqueue import add, deferred_value, saved, start_owner
-from conformance.test_postgres_keys import start_postgres
+from conformance.test_postgres_keys import bury, start_postgres
 from conformance.test_saved_jobs import in_queue, rows, run
 from kit.assertions import contains
 from kit.proxy import Proxy
@@ -40,10 +40,35 @@ def test_a_replay_saves_the_deferred_add_of_an_owner_behind_a_backlog(t):
     t.server.complete("q", finished)
     owner = start_owner(t)
     add(t, "deferred")
-    for _ in range(5):
-        t.server.add("q", {"text": "x" * 1_000_000})
+    bury(t)
     contains(run(*in_queue(t, "replay", finished, "--yes")).stderr, "overwrites a deferred add", "cannot tell whether another client")
     assert (deferred_value(t, owner), saved(t)) == ("owner", {"deferred:k": "deferred"})
+
+
+def test_an_undo_keeps_the_deferred_add_of_an_owner_that_its_first_search_lacks(t):
+    def on_request(chunk):
+        if b"\xa4PUSH" not in chunk:
+            return
+        adds.append(chunk)
+        if not owners:
+            # Neither the count of the jobs nor the newest or active ones reveal this owner.
+            t.server.wire.call("Cancel", id=backlog[0])
+            owners.append(start_owner(t, timestamp=1_000, priority=1, maxAttempts=2, backoff=HOUR))
+            add(t, "deferred")
+            t.server.push({}, uniqueKey="k", dedup={"extend": True, "ttl": 1})
+            t.server.fail("q", owners[0])
+
+    for key in ("first", "k"):
+        t.server.add_in_state("q", "completed", key=key, timestamp=500)
+        t.server.add("q", key=key, delay=HOUR)
+    backlog = t.server.wire.call("PUSHB", queue="q", jobs=[{"data": {}, "timestamp": 2_000}] * 150)["ids"]
+    change = run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes")).stderr.split()[-1]
+    adds = []
+    owners = []
+    t.proxy.on_request = on_request
+    done = run(*in_queue(t, "replay", "--change", change, "--yes"), code=None)
+    assert (deferred_value(t, owners[0]), len(adds)) == ("deferred", 1)
+    contains(done.stderr, "Brought back 1 job", "release the key")
 
 
 def test_an_undo_names_the_owner_only_until_it_has_finished(t):

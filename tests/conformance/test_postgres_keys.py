@@ -12,7 +12,6 @@ from conformance.test_replace_races import confirm_with_race, edit, replace
 from conformance.test_restored_work import bring_back, remove_all
 from conformance.test_saved_jobs import copies, in_queue, rows, run, undo
 from kit.assertions import contains, until
-from kit.broker import Broker
 from kit.proxy import Disconnect, Proxy, Relay
 
 ADD = ["add", "--key", "k", "--replace", "--delay", "1h", "--data", '{"v":"ours"}']
@@ -141,25 +140,33 @@ def test_a_retry_names_the_hidden_owner(t):
 
 def bury(t):
     """Puts the queue's jobs beyond the reach of the search for an owner."""
-    for _ in range(18):
-        t.server.add("q", {"text": "x" * 1_000_000})
+    return [t.server.add("q", {"text": "x" * 1_000_000}) for _ in range(18)]
 
 
 def test_a_key_beyond_the_search_is_released_through_its_owner(t):
     finished = t.server.add_in_state("q", "completed", key="k")
     owner = t.server.add("q", key="k")
-    elsewhere = t.server.add("other", key="k")
+    in_other_queue = t.server.add("other", key="k")
     unrelated = t.server.add("q", key="another")
     bury(t)
     contains(run(*in_queue(t, "release", "k", "--yes"), code=1).stderr, "Cannot tell whether", "--owner")
-    for wrong in (finished, elsewhere, unrelated, "missing"):
+    for wrong in (finished, in_other_queue, unrelated, "missing"):
         contains(run(*in_queue(t, "release", "k", "--owner", wrong, "--yes"), code=3).stderr, f"not held by job {wrong}")
-    assert (real_owner(t), t.server.add("other", key="k")) == (owner, elsewhere)
-    with Broker() as broker, broker.connect() as wire:
-        wire.call("PUSH", queue="q", data={}, uniqueKey="k")
-        contains(move(broker, t.address), "too large to check")
+    assert (real_owner(t), t.server.add("other", key="k")) == (owner, in_other_queue)
     run(*in_queue(t, "release", "k", "--owner", owner, "--yes"))
     assert real_owner(t) != owner
+
+
+def test_a_job_with_an_unchecked_key_moves_once_the_queue_is_shorter(t, broker):
+    t.server.add_in_state("q", "completed", key="k")
+    backlog = bury(t)
+    with broker.connect() as wire:
+        job = wire.call("PUSH", queue="q", data={}, uniqueKey="k")["id"]
+    contains(move(broker, t.address), "too large to check", "when that queue is shorter")
+    for other in backlog:
+        t.server.wire.call("Cancel", id=other)
+    move(broker, t.address)
+    assert real_owner(t) == job
 
 
 def test_an_expired_key_does_not_prevent_a_retry(t):

@@ -7,6 +7,7 @@ import pytest
 
 from attach.bunqueue_servers import Server
 from attach.idle import Ui
+from conformance.driver_bunqueue_210 import IS_INSTALLED
 from conformance.drivers import HOUR, Protocol
 from conformance.session import Session
 from conformance.test_postgres_keys import start_postgres
@@ -105,5 +106,6 @@ def test_the_lookups_of_an_undo_share_one_search(t, take_key):
     done = run(*in_queue(t, "replay", "--change", output.split()[-1], "--yes"), code=3)
     contains(done.stderr, "Brought back 19 jobs", "took the key or ID after the preview")
     sent = b"".join(requests)
-    # One search takes more than 20 pages, and each job is looked up at least twice.
-    assert (sent.count(b"\xa4PUSH"), sent.count(b"\xa7GetJobs") < len(keys) * 20) == (19, True)
+    assert sent.count(b"\xa4PUSH") == 19
+    # One search takes about 25 pages, and each job is looked up twice. bunqueue 2.10 needs one more search for each add.
+    assert sent.count(b"\xa7GetJobs") < len(keys) * (20 + 25 * IS_INSTALLED)

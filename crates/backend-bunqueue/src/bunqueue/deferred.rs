@@ -121,6 +121,8 @@ pub async fn read_owner(client: &Client, request: &AddRequest) -> Result<Option<
     if !is_supported(client) || !(has_strategy || postgres::is_in_use(client).await?) {
         return Ok(None);
     }
+    // An earlier search can lack the owner, whose deferred add would then be lost.
+    client.cache().owner_index = None;
     let owner = match keys::find(client, &request.queue.name, key, 0).await {
         // The search for the owner on PostgreSQL has reached its limit.
         Err(error) if error.kind == ErrorKind::TooLarge => None,

@@ -94,7 +94,6 @@ pub(super) struct Survey {
     pub(super) report: Report,
     /// Whether every job that has not been seen yet stays.
     is_after_move: bool,
-    /// Keys of `jobs` that have a TTL.
     keys_per_queue: BTreeMap<Arc<str>, u64>,
     stays: Stays,
 }
