@@ -3,16 +3,18 @@ import contextlib
 
 import pytest
 
+from attach.test_move_safety import job_ids, move
 from conformance.driver_bunqueue_210 import Bunqueue210
 from conformance.drivers import HOUR
 from conformance.session import Session
 from conformance.test_new_bunqueue import add, deferred_value, saved, start_owner
-from conformance.test_postgres_keys import bury, start_postgres
+from conformance.test_postgres_keys import add_backlog, bury, start_postgres
 from conformance.test_saved_jobs import in_queue, rows, run
 from kit.assertions import contains
 from kit.proxy import Proxy
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
+UNCHECKED = "Cannot check whether the key has a deferred add"
 
 
 @pytest.fixture
@@ -20,6 +22,15 @@ def t(running):
     with contextlib.ExitStack() as stack:
         driver = Bunqueue210(stack, database=running(start_postgres).create_database())
         yield Session(None, driver, stack.enter_context(Proxy(driver.port)), "q")
+
+
+def requeue_with_expired_key(t, **options):
+    """Returns an owner that is no longer active, and whose deferred add the next add would delete."""
+    owner = start_owner(t, maxAttempts=2, **options)
+    add(t, "deferred")
+    t.server.push({}, uniqueKey="k", dedup={"extend": True, "ttl": 1})
+    t.server.fail("q", owner)
+    return owner
 
 
 def test_no_add_deletes_the_deferred_add_of_an_expired_key(t):
@@ -45,6 +56,64 @@ def test_a_replay_saves_the_deferred_add_of_an_owner_behind_a_backlog(t):
     assert (deferred_value(t, owner), saved(t)) == ("owner", {"deferred:k": "deferred"})
 
 
+def test_no_add_deletes_the_deferred_add_of_a_requeued_owner_behind_a_backlog(t):
+    t.server.complete("q", start_owner(t))
+    owner = requeue_with_expired_key(t, backoff=HOUR)
+    add_backlog(t)
+    refusal = run(*in_queue(t, "add", "--key", "k", "--data", "{}", "--yes"), code=1).stderr
+    contains(refusal, owner, "release the key")
+    assert (t.server.record(owner)["uniqueKey"], deferred_value(t, owner), UNCHECKED in refusal) == ("k", "deferred", False)
+
+
+@pytest.mark.parametrize("is_discarded", [False, True], ids=["completed", "retried after a discard"])
+def test_a_preview_says_that_it_cannot_rule_out_a_deferred_add(t, is_discarded):
+    first = start_owner(t)
+    if is_discarded:
+        t.server.wire.call("Discard", id=first)
+        t.server.wire.call("RetryDlq", queue="q", jobId=first)
+    else:
+        t.server.complete("q", first)
+    preview = in_queue(t, "add", "--key", "k", "--data", "{}")
+    assert UNCHECKED not in run(*preview, code=1).stderr
+    bury(t)
+    contains(run(*preview, code=1).stderr, UNCHECKED)
+
+
+def test_keys_lists_an_expired_key_whose_deferred_add_a_preview_cannot_find(t):
+    t.server.complete("q", start_owner(t))
+    owner = requeue_with_expired_key(t, backoff=HOUR)
+    bury(t, delay=2 * HOUR)
+    contains(run(*in_queue(t, "add", "--key", "k", "--data", "{}"), code=1).stderr, UNCHECKED, "`onceoverd keys` does not list")
+    contains(run(*in_queue(t, "keys"), code=None).stdout, owner)
+
+
+def test_an_undo_says_for_which_jobs_it_cannot_rule_out_a_deferred_add(t):
+    t.server.complete("q", start_owner(t))
+    for key in ("unused", "k"):
+        t.server.add("q", key=key, delay=HOUR)
+    change = run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes")).stderr.split()[-1]
+    bury(t)
+    done = run(*in_queue(t, "replay", "--change", change, "--yes")).stderr
+    assert done.count(UNCHECKED) == 1
+    contains(done, "Brought back 2 jobs")
+
+
+def test_a_move_keeps_the_deferred_add_of_an_owner_that_appears_after_the_preview(t, broker):
+    def on_request(chunk):
+        if b"\xa5Pause" in chunk and not owners:
+            owners.append(requeue_with_expired_key(t, backoff=HOUR))
+
+    with broker.connect() as wire:
+        kept, moved = [wire.call("PUSH", queue="q", data={}, uniqueKey=key)["id"] for key in ("k", "free")]
+    owners = []
+    t.proxy.on_request = on_request
+    contains(move(broker, t.address), "Moved to", kept, "holds the key")
+    assert (t.server.record(owners[0])["uniqueKey"], deferred_value(t, owners[0])) == ("k", "deferred")
+    assert job_ids(t.server.wire, "q") == sorted([owners[0], moved])
+    with broker.connect() as wire:
+        assert job_ids(wire, "q") == [kept]
+
+
 def test_an_undo_keeps_the_deferred_add_of_an_owner_that_its_first_search_lacks(t):
     def on_request(chunk):
         if b"\xa4PUSH" not in chunk:
@@ -53,10 +122,7 @@ def test_an_undo_keeps_the_deferred_add_of_an_owner_that_its_first_search_lacks(
         if not owners:
             # Neither the count of the jobs nor the newest or active ones reveal this owner.
             t.server.wire.call("Cancel", id=backlog[0])
-            owners.append(start_owner(t, timestamp=1_000, priority=1, maxAttempts=2, backoff=HOUR))
-            add(t, "deferred")
-            t.server.push({}, uniqueKey="k", dedup={"extend": True, "ttl": 1})
-            t.server.fail("q", owners[0])
+            owners.append(requeue_with_expired_key(t, timestamp=1_000, priority=1, backoff=HOUR))
 
     for key in ("first", "k"):
         t.server.add_in_state("q", "completed", key=key, timestamp=500)

@@ -138,9 +138,25 @@ def test_a_retry_names_the_hidden_owner(t):
     contains(run(*in_queue(t, "retry", failed), code=3).stderr, f"Job {owner} now holds")
 
 
-def bury(t):
-    """Puts the queue's jobs beyond the reach of the search for an owner."""
-    return [t.server.add("q", {"text": "x" * 1_000_000}) for _ in range(18)]
+def add_backlog(t, jobs=18, **options):
+    """By default, adds more than the search of the newest jobs reads."""
+    return [t.server.add("q", {"text": "x" * 1_000_000}, **options) for _ in range(jobs)]
+
+
+def bury(t, **options):
+    """Puts the queue's waiting jobs, or with `delay` its delayed ones, beyond the reach of the search for an owner."""
+    return add_backlog(t, 4, timestamp=float(int(time.time() * 1000) - HOUR), **options) + add_backlog(t)
+
+
+@pytest.mark.parametrize("options", [{}, {"delay": HOUR}], ids=["waiting", "delayed"])
+def test_an_owner_among_the_oldest_jobs_of_its_state_is_found(t, options):
+    t.server.add_in_state("q", "completed", key="k")
+    if options:
+        add_backlog(t, 4)
+    owner = t.server.add("q", key="k", **options)
+    add_backlog(t)
+    contains(run(*in_queue(t, "release", "k", "--yes")).stderr, owner)
+    assert real_owner(t) != owner
 
 
 def test_a_key_beyond_the_search_is_released_through_its_owner(t):
@@ -208,7 +224,7 @@ def test_only_a_held_key_keeps_a_job_from_moving(t, broker):
 def test_an_owner_beyond_the_search_is_kept(t):
     t.server.add_in_state("q", "completed", key="k")
     owner = replace(t, "owner")
-    bury(t)
+    bury(t, delay=2 * HOUR)
     contains(run(*in_queue(t, "why", "k"), code=1).stderr, "Cannot tell whether")
     contains(run(*in_queue(t, *ADD, "--yes"), code=1).stderr, owner, "remove that job first")
     run(*in_queue(t, "remove", owner, "--yes"))

@@ -173,6 +173,9 @@ impl Warnings {
         if !is_replay && takes_name_of_schedule(backend, plan).await {
             losses.push(SCHEDULE_ID.to_owned());
         }
+        if plan.prediction.is_deferred_add_unchecked {
+            losses.push(UNCHECKED_DEFERRED_ADD.to_owned());
+        }
         losses.extend(plan.prediction.consequences.iter().map(Consequence::to_string));
         if decision.creates_work() && plan.request.source_job.as_ref().is_some_and(|job| job.may_have_succeeded) {
             losses.push(Consequence::MayHaveSucceeded.to_string());
@@ -230,6 +233,10 @@ fn rounding_warning(backend: &Guarded, plan: &AddJob) -> Option<String> {
     let number = code(find_long_decimal(&plan.request.job.data)?);
     Some(format!("The server rounds the number {number}. To keep every digit, send it as a string."))
 }
+
+pub(crate) const UNCHECKED_DEFERRED_ADD: &str = "Cannot check whether the key has a deferred add, because the queue is too large to \
+    search. If your program uses `keepLastIfActive` with this key, the add can delete a deferred add without a copy. To rule that out, \
+    check that `onceoverd keys` does not list the key.";
 
 const MAY_OVERWRITE_NEWER: &str =
     "The current deferred add may have been sent later, so this may replace a newer payload with an older payload.";

@@ -360,6 +360,8 @@ impl Writer for BrokerBackend {
             let mut prepared = PreparedAdd::from(request);
             // An older server ignores this option.
             prepared.key.dedup.keep_last &= !self.client.lacks(Feature::DeferredAdds);
+            prepared.can_delete_deferred_add =
+                prepared.key.key.is_some() && bunqueue::deferred::can_be_deleted_by_any_add(&self.client).await?;
             return Ok(prepared);
         }
         let push = Push::from(&request);
@@ -368,7 +370,7 @@ impl Writer for BrokerBackend {
             onceover::logged_add::check_replay(&self.client, seq, &push.fields).await?;
         }
         let key = RuleClient::new(self.client.clone()).key_of(add).await?;
-        Ok(PreparedAdd { request, key, record: None })
+        Ok(PreparedAdd { key, ..request.into() })
     }
 
     async fn keeps_numeric_id(&self, request: &AddRequest) -> Result<bool, Error> {

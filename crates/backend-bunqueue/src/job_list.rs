@@ -306,7 +306,7 @@ pub(crate) fn has_jobs(counts: &Value, state: JobState) -> bool {
 }
 
 /// Adds up the unfinished jobs in a response to `GetJobCounts`.
-pub(crate) fn unfinished_jobs(counts: &Value) -> u64 {
+pub fn unfinished_jobs(counts: &Value) -> u64 {
     UNFINISHED.into_iter().flat_map(state_names).filter_map(|name| counts[name].as_u64()).sum()
 }
 

@@ -52,6 +52,7 @@ mod watch;
 
 pub use crate::address::{Address, Security};
 pub use crate::backend::BrokerBackend;
+pub use crate::bunqueue::deferred::can_be_deleted_by_any_add as can_any_add_delete_deferred_add;
 pub use crate::bunqueue::keys::find as find_key;
 pub use crate::bunqueue::postgres::is_in_use as uses_postgres;
 pub use crate::cache::Row;
@@ -61,7 +62,7 @@ pub use crate::dependencies::{DEPENDENCIES_MAX, refresh_limit};
 pub use crate::flow_nodes::flow_node;
 pub use crate::flow_push::FlowPush;
 pub use crate::identity::Identity;
-pub use crate::job_list::{JobList, PAGE_ROWS_MAX};
+pub use crate::job_list::{JobList, PAGE_ROWS_MAX, unfinished_jobs};
 pub use crate::link::{Link, base_path};
 pub use crate::onceover::logged_add::original_of_logged;
 pub use crate::onceover::redis::RedisSummary;

@@ -33,6 +33,8 @@ pub struct Key {
     pub key: String,
     /// `None` if the key is free and only a deferred add remains.
     pub owner: Option<Owner>,
+    /// Whether `owner` may have lost the key to a job that a search has not reached, as on bunqueue with PostgreSQL.
+    pub may_have_other_owner: bool,
     /// The remaining TTL; `None` if the key never expires.
     pub ttl_ms: Option<u64>,
     /// Whether `ttl_ms` is only a lower bound, because the server does not report renewals.

@@ -26,6 +26,8 @@ pub struct Prediction {
     pub meets_generated_id: bool,
     /// Whether the key could not be looked up. The decision then assumes that it is free.
     pub is_key_unknown: bool,
+    /// Whether the add can delete a deferred add that was not found, and so cannot be saved.
+    pub is_deferred_add_unchecked: bool,
     /// Whether the add would replace the key's owner if it had `replace`.
     pub can_replace: bool,
     pub losses: Vec<Loss>,
@@ -171,6 +173,9 @@ impl Guarded {
                 Err(error) if error.kind == ErrorKind::InvalidInput => {}
                 result => result?,
             }
+            let is_owner_unknown =
+                prediction.is_key_unknown || prediction.held.as_ref().is_some_and(|held| held.may_have_other_owner);
+            prediction.is_deferred_add_unchecked = add.can_delete_deferred_add && is_owner_unknown;
             if let Some(record) = &add.record {
                 prediction.decision = record.decision.code;
             }

@@ -84,6 +84,8 @@ pub struct PreparedAdd {
     pub key: AddKey,
     /// The engine's own dry run, if the broker is in this process.
     pub record: Option<Box<AddRecord>>,
+    /// Whether any add can delete the deferred add of its key, as on bunqueue with PostgreSQL once the key has expired.
+    pub can_delete_deferred_add: bool,
 }
 
 /// The key and the strategy by which the server will deduplicate an add.
@@ -99,7 +101,7 @@ impl From<AddRequest> for PreparedAdd {
     /// For an add that is deduplicated by its own key and options.
     fn from(request: AddRequest) -> PreparedAdd {
         let key = AddKey { key: request.job.key.clone(), dedup: request.job.dedup(), is_from_rule: false };
-        PreparedAdd { request, key, record: None }
+        PreparedAdd { request, key, record: None, can_delete_deferred_add: false }
     }
 }
 

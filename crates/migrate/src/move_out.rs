@@ -6,6 +6,7 @@
 
 mod inventory;
 mod journal;
+mod keys;
 mod outgoing;
 mod plan;
 mod preview;

@@ -348,6 +348,9 @@ impl BringBack {
         if let Some(warning) = &unchecked_id {
             self.warnings.add("unchecked ID", saved, warning);
         }
+        if plan.prediction.is_deferred_add_unchecked {
+            self.warnings.add(adds::UNCHECKED_DEFERRED_ADD, saved, adds::UNCHECKED_DEFERRED_ADD);
+        }
         // The search for a twin reads the queue, so only the first job gets one.
         if (self.steps.is_empty() && !has_predecessor) || !plan.prediction.losses.is_empty() {
             let mut found = Warnings::read(backend, plan, true).await?;
@@ -358,7 +361,8 @@ impl BringBack {
             }
             let mut warnings = found.all();
             // Every job is checked for these, even one that needs no plan.
-            warnings.retain(|warning| warning != adds::EXPIRES_WHILE_DELAYED && warning != adds::NUMERIC_ID);
+            let checked = [adds::EXPIRES_WHILE_DELAYED, adds::NUMERIC_ID, adds::UNCHECKED_DEFERRED_ADD];
+            warnings.retain(|warning| !checked.contains(&warning.as_str()));
             warnings.retain(|warning| Some(warning) != unchecked_id.as_ref());
             if !warnings.is_empty() {
                 // Replacing a job and overwriting a deferred add need different sentences.

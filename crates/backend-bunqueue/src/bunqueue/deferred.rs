@@ -21,6 +21,11 @@ pub fn is_supported(client: &Client) -> bool {
     client.kind() == ServerKind::Bunqueue && !client.lacks(Feature::DeferredAdds)
 }
 
+/// On PostgreSQL, the first add after a key has expired deletes the deferred add of its owner.
+pub async fn can_be_deleted_by_any_add(client: &Client) -> Result<bool, Error> {
+    Ok(is_supported(client) && postgres::is_in_use(client).await?)
+}
+
 /// Returns the [`JobCopy::version`] of a record's deferred add, if it has one.
 pub fn version(record: &Value) -> Option<String> {
     let mut hasher = DefaultHasher::new();
@@ -118,13 +123,13 @@ pub async fn release(client: &Client, since: Checkpoint, owner: &Value, known: K
 pub async fn read_owner(client: &Client, request: &AddRequest) -> Result<Option<PackedRecord>, Error> {
     let Some(key) = &request.job.key else { return Ok(None) };
     let has_strategy = request.job.replace || request.job.extend || request.job.keep_last;
-    if !is_supported(client) || !(has_strategy || postgres::is_in_use(client).await?) {
+    if !is_supported(client) || !(has_strategy || can_be_deleted_by_any_add(client).await?) {
         return Ok(None);
     }
     // An earlier search can lack the owner, whose deferred add would then be lost.
     client.cache().owner_index = None;
     let owner = match keys::find(client, &request.queue.name, key, 0).await {
-        // The search for the owner on PostgreSQL has reached its limit.
+        // The search for the owner on PostgreSQL has reached its limit. The add's prediction warns about that.
         Err(error) if error.kind == ErrorKind::TooLarge => None,
         held => held?.and_then(|held| held.owner),
     };

@@ -142,16 +142,20 @@ impl KeyPages {
     }
 }
 
-/// Returns a key with its current owner, or `None` if the key is free.
+/// Returns a key with its current owner, or `None` if the key is free. Fails with [`ErrorKind::TooLarge`] if that is unknown.
 pub async fn find(client: &Client, queue: &str, key: &str, dependencies_max: usize) -> Result<Option<Key>, Error> {
-    let mut owner = read_owner(client, queue, key).await?;
-    if postgres::may_hide_owner(client, owner.as_ref()).await? {
-        match owner_search::find_owner(client, queue, key).await {
-            Err(error) if error.kind == ErrorKind::TooLarge && may_be_owner(client, owner.as_ref()).await? => {}
-            found => owner = found?,
-        }
+    let reported = read_owner(client, queue, key).await?;
+    if !postgres::may_hide_owner(client, reported.as_ref()).await? {
+        return describe(client, reported, key, dependencies_max).await;
     }
-    describe(client, owner, key, dependencies_max).await
+    let found = owner_search::find_owner(client, queue, key).await?;
+    if !found.is_partial {
+        return describe(client, found.owner, key, dependencies_max).await;
+    }
+    match describe(client, found.owner.or(reported), key, dependencies_max).await? {
+        Some(held) => Ok(Some(Key { may_have_other_owner: true, ..held })),
+        None => Err(owner_search::too_large(key)),
+    }
 }
 
 /// Works like [`find`], but never searches the queue, so on PostgreSQL it can miss a new owner.

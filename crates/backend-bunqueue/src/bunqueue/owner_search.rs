@@ -4,17 +4,19 @@
 
 use super::numbers;
 use super::postgres::{is_certain_owner, read_if_owner};
-use crate::job_list::{PAGE_ROWS_MAX, unfinished_jobs};
-use crate::job_search::{JobSearch, UNFINISHED};
+use crate::job_list::{PAGE_ROWS_MAX, has_jobs, unfinished_jobs};
+use crate::job_search::{JobSearch, SearchPage, UNFINISHED};
 use crate::{Client, Row, parse};
 use onceover_backend::JobState::Active;
-use onceover_backend::budget::time_limit;
+use onceover_backend::budget::{ROUND_TRIP_BYTES, time_limit};
 use onceover_backend::{Error, ErrorKind, JobState};
 use serde_json::Value;
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::{Duration, Instant};
 
 const SEARCH_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// The bytes that are read at the other end of each state's list.
+const OLDEST_BYTES_MAX: usize = ROUND_TRIP_BYTES;
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(10);
 /// The list of the newest jobs lacks one with an earlier `timestamp` option, so an index is used only briefly.
 const INDEX_AGE_MAX: Duration = Duration::from_secs(30);
@@ -71,9 +73,15 @@ enum End {
     Gap,
 }
 
-/// Searches the unfinished jobs, newest first, and then the active ones. Fails with [`ErrorKind::TooLarge`] if a limit ends the search
-/// without a candidate.
-pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Option<Row>, Error> {
+pub struct Found {
+    /// The certain owner, or else the first job that may be the owner.
+    pub owner: Option<Row>,
+    /// Whether a limit has ended the search, so that the owner can be among the jobs that were not read.
+    pub is_partial: bool,
+}
+
+/// Searches the unfinished jobs, newest first. If they are too many, it also searches the oldest and the active ones.
+pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Found, Error> {
     let now = client.now().await?;
     let mut search = Search { client, key, index: OwnerIndex::new(queue), checked: HashSet::new(), owner: None };
     let previous = client.cache().owner_index.take().filter(|index| index.is_usable(queue));
@@ -88,22 +96,24 @@ pub async fn find_owner(client: &Client, queue: &str, key: &str) -> Result<Optio
         None => search.build_index(now).await?,
     };
     // An add can overwrite an active job's deferred add. Such a job can be behind a backlog, or missing from an earlier index.
-    if matches!(end, End::Limit | End::Gap) || (is_reused && end == End::Complete) {
+    if !search.has_found() && (end != End::Complete || is_reused) {
         search.read(&[Active], None).await?;
     }
+    let is_partial = end != End::Complete && !search.has_found();
     // A short queue is cheap to search again.
     let is_long = search.index.ids.len() as u64 > 2 * PAGE_ROWS_MAX;
     if is_reused || (is_long && matches!(end, End::Complete | End::Limit)) {
         client.cache().owner_index = Some(OwnerIndex { used: Instant::now(), ..search.index });
     }
-    if search.owner.is_some() || end == End::Complete {
-        return Ok(search.owner);
-    }
+    Ok(Found { owner: search.owner, is_partial })
+}
+
+pub fn too_large(key: &str) -> Error {
     let message = format!(
         "Cannot tell whether key `{key}` is held. On PostgreSQL, bunqueue reports only a finished or retried job for it, and the \
          queue is too large to search. `onceoverd keys` lists all held keys. To release one, pass its owner's ID with `--owner`."
     );
-    Err(Error::new(ErrorKind::TooLarge, message))
+    Error::new(ErrorKind::TooLarge, message)
 }
 
 struct Search<'a> {
@@ -112,7 +122,7 @@ struct Search<'a> {
     index: OwnerIndex,
     /// The jobs with the key that were read by their IDs.
     checked: HashSet<String>,
-    /// The certain owner, or until then the first job that may be the owner.
+    /// See [`Found::owner`].
     owner: Option<Row>,
 }
 
@@ -121,7 +131,24 @@ impl Search<'_> {
         self.index = OwnerIndex { listed_at: now, ..OwnerIndex::new(&self.index.queue) };
         let end = self.read(&UNFINISHED, None).await?;
         self.index.is_complete = end == End::Complete;
+        if matches!(end, End::Limit | End::Gap) {
+            self.read_oldest().await?;
+        }
         Ok(end)
+    }
+
+    /// Lists the oldest jobs of each state. A job with a deferred add has already started, so it is usually among them.
+    async fn read_oldest(&mut self) -> Result<(), Error> {
+        let queue = self.index.queue.clone();
+        let counts = self.client.job_counts(&queue).await?;
+        for state in UNFINISHED.into_iter().filter(|state| *state != Active && has_jobs(&counts, *state)) {
+            let mut list = JobSearch::new(self.client, &queue, &[state]).oldest_first();
+            let mut bytes = 0;
+            while bytes < OLDEST_BYTES_MAX && !list.cursor.is_at_end() && !self.has_found() {
+                bytes += self.read_page(&mut list).await?.bytes;
+            }
+        }
+        Ok(())
     }
 
     /// Adds the jobs that are newer than the index. Returns `None` if the index cannot be trusted.
@@ -147,11 +174,8 @@ impl Search<'_> {
         let deadline = Instant::now() + time_limit(SEARCH_TIME_MAX);
         let mut bytes = 0;
         while bytes < SEARCH_BYTES_MAX && Instant::now() < deadline {
-            let page = list.next().await?;
-            for job in &page.jobs {
-                self.index.record(job);
-            }
-            if self.has_certain_owner().await? {
+            let page = self.read_page(&mut list).await?;
+            if self.has_found() {
                 return Ok(End::Found);
             }
             if list.cursor.may_have_gaps() {
@@ -166,8 +190,12 @@ impl Search<'_> {
         Ok(End::Limit)
     }
 
-    /// Reads the indexed jobs with the key that have not been read yet.
-    async fn has_certain_owner(&mut self) -> Result<bool, Error> {
+    /// Indexes the next page, and then reads the indexed jobs with the key that have not been read yet.
+    async fn read_page(&mut self, list: &mut JobSearch<'_>) -> Result<SearchPage, Error> {
+        let page = list.next().await?;
+        for job in &page.jobs {
+            self.index.record(job);
+        }
         for id in self.index.ids_by_key.get(self.key).into_iter().flatten() {
             if !self.checked.insert(id.clone()) {
                 continue;
@@ -175,10 +203,14 @@ impl Search<'_> {
             let Some(row) = read_if_owner(self.client, id, self.key).await? else { continue };
             if is_certain_owner(&row) {
                 self.owner = Some(row);
-                return Ok(true);
+                break;
             }
             self.owner.get_or_insert(row);
         }
-        Ok(false)
+        Ok(page)
+    }
+
+    fn has_found(&self) -> bool {
+        self.owner.as_ref().is_some_and(is_certain_owner)
     }
 }

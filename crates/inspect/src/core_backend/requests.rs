@@ -90,7 +90,9 @@ pub async fn prepare(broker: &BrokerHandle, base: &AddRequest, edits: &AddEdits)
         move |core: &CoreView<'_>| (core.engine.dry_run(core.now, &add), core.engine.invalid_option(core.now, &add));
     match read(broker, simulate).await? {
         (record, Some(field)) => Err(Error::invalid(field, record.decision.rejection.unwrap_or_default())),
-        (record, None) => Ok(PreparedAdd { request, key: add_key(&record.add), record: Some(Box::new(record)) }),
+        (record, None) => {
+            Ok(PreparedAdd { key: add_key(&record.add), record: Some(Box::new(record)), ..request.into() })
+        }
     }
 }
 

@@ -4,13 +4,12 @@ use super::journal::Journal;
 use super::outgoing::{self, JobRef};
 use super::plan::PlannedJob;
 use super::report::Problem;
-use super::server::{KeyOwner, MAX_REQUESTS};
+use super::server::MAX_REQUESTS;
 use super::survey::Survey;
 use super::{LocalQueue, Mover, queues};
 use crate::Error;
 use crate::plural::counted;
 use onceover_engine::model::ids::{Generation, JobId};
-use serde_json::json;
 use std::sync::Arc;
 
 /// No command of bunqueue reveals whether it has a data path.
@@ -121,7 +120,10 @@ impl Mover {
                 self.plan_job(&job, false);
             }
         }
-        self.preview_keys(with_key).await
+        for job in self.with_free_keys(with_key).await? {
+            self.plan_job(&job, false);
+        }
+        Ok(())
     }
 
     fn plan_job(&mut self, job: &JobRef, is_on_server: bool) {
@@ -129,32 +131,5 @@ impl Mover {
         let (generation, id, version) = (job.generation, JobId::parse(&job.id), job.version);
         let planned = PlannedJob { generation, id, version, is_on_server };
         self.targets.jobs.entry(Arc::clone(&job.queue)).or_default().push(planned);
-    }
-
-    async fn preview_keys(&mut self, jobs: Vec<JobRef>) -> Result<(), Error> {
-        let request =
-            |job: &JobRef| json!({ "cmd": "GetDeduplicationJobId", "queue": job.queue, "deduplicationId": job.key });
-        let responses = self.server.require(jobs.iter().map(request).collect()).await?;
-        let owners: Vec<Option<&str>> = responses.iter().map(|response| response["data"]["jobId"].as_str()).collect();
-        // A key whose job no longer exists blocks nothing.
-        let owner_ids: Vec<&str> = owners.iter().flatten().copied().collect();
-        let mut exists = self.inventory.has_ids(&mut self.server, &owner_ids).await?.into_iter();
-        for (job, owner) in jobs.iter().zip(owners) {
-            let Some(reported) = owner.filter(|_| exists.next() == Some(true)) else {
-                self.plan_job(job, false);
-                continue;
-            };
-            self.check_canceled()?;
-            let key = job.key.as_deref().unwrap_or_default();
-            match self.server.key_owner(&job.queue, key, reported).await? {
-                KeyOwner::None => self.plan_job(job, false),
-                KeyOwner::Job(owner) => self.report.skip_job_with_key(job, &owner),
-                KeyOwner::Unknown => {
-                    let detail = "repeat the move when that queue is shorter, or let the job run locally";
-                    self.report.skip_job(Problem::KeyUnchecked, job, detail);
-                }
-            }
-        }
-        Ok(())
     }
 }

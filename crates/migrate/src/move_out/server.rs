@@ -5,7 +5,9 @@ use crate::Error;
 use bytes::BytesMut;
 use onceover_backend::Error as BackendError;
 use onceover_backend::{BoxFuture, ErrorKind};
-use onceover_backend_bunqueue::{Address, Client, Identity, PAGE_ROWS_MAX, ServerKind, find_key, uses_postgres};
+use onceover_backend_bunqueue::{
+    Address, Client, Identity, PAGE_ROWS_MAX, ServerKind, can_any_add_delete_deferred_add, find_key, uses_postgres,
+};
 use onceover_broker::Progress;
 use onceover_connect::{ServerUrl, broker_address};
 use onceover_wire::json::write_json;
@@ -33,6 +35,7 @@ pub(super) struct Server {
     /// Taken for the one extra connection that a canceled move may open.
     reconnect_to: Option<Address>,
     pub(super) is_postgres: bool,
+    pub(super) can_any_add_delete_deferred_add: bool,
 }
 
 impl Server {
@@ -55,7 +58,15 @@ impl Server {
             ));
         }
         let is_postgres = uses_postgres(&client).await.map_err(failed)?;
-        Ok(Server { client, address, progress, reconnect_to: Some(parsed), is_postgres })
+        let can_any_add_delete_deferred_add = can_any_add_delete_deferred_add(&client).await.map_err(failed)?;
+        Ok(Server {
+            client,
+            address,
+            progress,
+            reconnect_to: Some(parsed),
+            is_postgres,
+            can_any_add_delete_deferred_add,
+        })
     }
 
     pub(super) fn identity(&self) -> &Identity {

@@ -16,8 +16,13 @@ impl Mover {
     /// was canceled.
     pub(super) async fn move_jobs(&mut self, queues: &[Arc<str>]) -> Result<bool, Error> {
         let mut planned = Vec::new();
-        for (queue, jobs) in queues.iter().filter_map(|queue| self.targets.jobs.remove_entry(queue)) {
-            planned.extend(jobs.into_iter().map(|job| (Arc::clone(&queue), job)));
+        for queue in queues {
+            let Some(mut jobs) = self.targets.jobs.remove(queue) else { continue };
+            self.recheck_keys(queue, &mut jobs).await?;
+            if self.progress.is_canceled() {
+                return Ok(false);
+            }
+            planned.extend(jobs.into_iter().map(|job| (Arc::clone(queue), job)));
         }
         planned.sort_by_key(|(_, job)| job.generation);
         let (mut remaining, mut read_back) = (VecDeque::from(planned), ReadBack::default());
