@@ -345,6 +345,7 @@ impl Cache {
             holder_id: owner.filter(|_| !is_owner && !is_newer).map(|owner| self.names.ids.job(&job.queue, &owner.id)),
             ttl_ms: owner.filter(|_| is_owner).and_then(ttl_ms),
             expires_at: held.filter(|_| is_owner).and_then(Key::expires_at),
+            ttl_is_minimum: is_owner && held.is_some_and(|key| key.is_ttl_minimum),
             strategy: owner.filter(|_| is_owner).and_then(strategy),
             absorbed: if is_owner { self.stats(&name).deduplicated } else { 0 },
         }

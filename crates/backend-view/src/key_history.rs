@@ -170,6 +170,7 @@ async fn assemble(
     }
     if let Some(owner) = owner {
         record.set_owner(&owner.id, held.and_then(Key::expires_at));
+        record.is_ttl_minimum = held.is_some_and(|key| key.is_ttl_minimum);
     }
     Ok(record)
 }

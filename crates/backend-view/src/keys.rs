@@ -245,6 +245,7 @@ impl Cache {
             |ttl: &i64| self.names.ids.0.is_none() || cached.ttl_ms.is_some_and(|left| left <= ttl.unsigned_abs());
         Some(KeyRow {
             ttl_ms: row.ttl_ms.filter(applies),
+            ttl_is_minimum: key.is_ttl_minimum,
             holder: Some(holder(&key)),
             data_differs: stats.data_differs,
             missing_owner: missing_owner(&key),

@@ -15,6 +15,10 @@ isUnknown: boolean,
  */
 holderId: string | null, ttlMs: number | null, expiresAt: number | null, 
 /**
+ * Whether the key can expire later than `expiresAt`, because the server does not report extensions.
+ */
+ttlIsMinimum?: boolean, 
+/**
  * Absent if the server does not report it. `ttlMs` is then unknown too.
  */
 strategy: Strategy | null, 

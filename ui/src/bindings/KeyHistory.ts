@@ -21,6 +21,10 @@ times: Array<number>,
  */
 payloads: Array<string>, adds: Array<HistoryAdd>, jobs: Array<LaneJob>, keys: Array<LaneKey>, 
 /**
+ * Whether the held key can expire later than its `until`, because the server does not report extensions.
+ */
+ttlIsMinimum?: boolean, 
+/**
  * Such as `Ran twice: v1, v4. v5 was discarded.`
  */
 result: string, 

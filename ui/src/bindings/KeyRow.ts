@@ -15,6 +15,10 @@ generation: number,
  */
 registeredAt: number | null, ttlMs: number | null, expiresAt: number | null, 
 /**
+ * Whether the key can expire later than `expiresAt`, because the server does not report extensions.
+ */
+ttlIsMinimum?: boolean, 
+/**
  * The strategy of the owner's add. Absent if the owner no longer exists, or the server does not report it.
  */
 strategy: Strategy | null, 

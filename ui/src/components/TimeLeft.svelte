@@ -10,13 +10,15 @@
   interface Props {
     expiresAt: number | null;
     ttlMs: number | null;
+    /** Whether the key can expire later, because the server does not report extensions. */
+    isMinimum?: boolean;
     held?: boolean;
     /** Whether nothing will ever end it. */
     stuck?: boolean;
     /** The ring alone, its text on hover. */
     brief?: boolean;
   }
-  let { expiresAt, ttlMs, held = true, stuck = false, brief = false }: Props = $props();
+  let { expiresAt, ttlMs, isMinimum = false, held = true, stuck = false, brief = false }: Props = $props();
 
   const MINUTE_MS = 60_000;
   /** Longer times are shown in whole minutes, so that their rows rarely need repainting. */
@@ -36,14 +38,20 @@
     if (!held) return 'Not held';
     if (left === null) return stuck ? 'Never' : 'No TTL';
     if (!live.connected) return '?';
+    if (isMinimum) return left <= 0 ? 'Unknown' : `≥ ${timeLeft(left)}`;
     return left <= 0 ? 'Expiring…' : timeLeft(left);
   });
-  const spoken = $derived(left === null || !held ? text : `${timeLeft(left)} left${ttlMs ? ` of ${span(ttlMs)}` : ''}`);
+  const spoken = $derived.by(() => {
+    if (left === null || !held) return text;
+    if (!isMinimum) return `${timeLeft(left)} left${ttlMs ? ` of ${span(ttlMs)}` : ''}`;
+    const known = left <= 0 ? 'The time left is unknown' : `At least ${timeLeft(left)} left`;
+    return `${known}. The server does not report extensions.`;
+  });
 </script>
 
 <span
   class={['left num', { bad: stuck && left === null, t3: !stuck && left === null }]}
-  title={brief ? spoken : undefined}
+  title={brief || isMinimum ? spoken : undefined}
 >
   {#if stuck && left === null}<Icon name="stateGone" size={16} />
   {:else}

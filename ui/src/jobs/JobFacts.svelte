@@ -79,7 +79,7 @@
     </dd>
     <dt>Holds key</dt>
     <dd class="line">
-      {#if key.held}Yes <TimeLeft expiresAt={key.expiresAt} ttlMs={key.ttlMs} />
+      {#if key.held}Yes <TimeLeft expiresAt={key.expiresAt} ttlMs={key.ttlMs} isMinimum={key.ttlIsMinimum} />
       {:else if key.holderId}
         {const holder = $derived(key.holderId)}
         No, held by

@@ -52,8 +52,16 @@
   {#if row.kind !== 'jobId'}
     <dt>Expires</dt>
     <dd>
-      <TimeLeft expiresAt={row.expiresAt} ttlMs={row.ttlMs} held={row.ownerId !== ''} stuck={row.stuck} />
-      {#if row.expiresAt !== null}
+      <TimeLeft
+        expiresAt={row.expiresAt}
+        ttlMs={row.ttlMs}
+        isMinimum={row.ttlIsMinimum}
+        held={row.ownerId !== ''}
+        stuck={row.stuck}
+      />
+      {#if row.ttlIsMinimum}
+        <div class="t2">The server does not report extensions.</div>
+      {:else if row.expiresAt !== null}
         <div class="t2">At {clock(row.expiresAt, brokerNow(), settings.times === 'utc', false)}</div>
       {/if}
     </dd>

@@ -47,7 +47,8 @@
     const events = history?.events ?? [];
     const present = events.at(-1);
     if (!present || leftMs === null || leftMs <= 0) return events;
-    return [...events.slice(0, -1), { ...present, detail: `Expires in ${timeLeft(leftMs)}` }];
+    const detail = `Expires in ${timeLeft(leftMs)}${history?.ttlIsMinimum ? ' or later' : ''}`;
+    return [...events.slice(0, -1), { ...present, detail }];
   });
   const listParams: Record<string, string> = query.jobId
     ? { q: `queue:${quoted(query.queue)} id:${quoted(query.key)}` }

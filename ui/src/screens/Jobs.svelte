@@ -352,7 +352,12 @@
     {:else if column === 'key'}
       {#if row.key}
         <span class="pair key {row.key.held ? 't2' : 't3'}">
-          {#if row.key.held}<TimeLeft expiresAt={row.key.expiresAt} ttlMs={row.key.ttlMs} brief />
+          {#if row.key.held}<TimeLeft
+              expiresAt={row.key.expiresAt}
+              ttlMs={row.key.ttlMs}
+              isMinimum={row.key.ttlIsMinimum}
+              brief
+            />
           {:else if !row.key.isUnknown}<span class="pair" title="This job no longer holds the key">
               <Icon name="unlock" size={16} /><span class="sr">No longer held:</span>
             </span>{/if}

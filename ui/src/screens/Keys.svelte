@@ -210,7 +210,13 @@
     {:else if column === 'left'}
       {#if ended}<!-- The owner's cell says why. -->
       {:else if isRetained(row) && !row.stuck}<span class="hstack t3"><Icon name="stateGone" size={16} />Never</span>
-      {:else}<TimeLeft expiresAt={row.expiresAt} ttlMs={row.ttlMs} held={row.ownerId !== ''} stuck={row.stuck} />{/if}
+      {:else}<TimeLeft
+          expiresAt={row.expiresAt}
+          ttlMs={row.ttlMs}
+          isMinimum={row.ttlIsMinimum}
+          held={row.ownerId !== ''}
+          stuck={row.stuck}
+        />{/if}
     {:else if column === 'owner' && ended}<span class="t2" data-testid="keys.ended">{ended}</span>
     {:else if column === 'owner'}
       {const warning = $derived(warningOf(row))}

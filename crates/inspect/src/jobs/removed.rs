@@ -209,6 +209,7 @@ pub fn former_key(key: &str) -> JobKey {
         holder_id: None,
         ttl_ms: None,
         expires_at: None,
+        ttl_is_minimum: false,
         strategy: None,
         absorbed: 0,
     }

@@ -312,6 +312,7 @@ fn job_key(core: &CoreView<'_>, job: &Job) -> Option<JobKey> {
         holder_id: entry.filter(|entry| entry.owner != job.generation).map(|entry| entry.owner_id.to_string()),
         ttl_ms: ttl.map(|ttl| ttl.0),
         expires_at: held.and_then(|entry| entry.expires_at()).map(|end| end.0),
+        ttl_is_minimum: false,
         strategy: Some(words::strategy(dedup)),
         absorbed: held.map_or(0, |entry| entry.stats().deduplicated),
     })

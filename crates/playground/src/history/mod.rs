@@ -74,6 +74,7 @@ fn lane(record: &KeyRecord) -> KeyHistory {
         times: times.into_iter().collect(),
         payloads: versions.labels.iter().map(Label::text).collect(),
         counts: format!("{}, {}", plural(adds.len() as u64, "add"), plural(jobs.len() as u64, "job")),
+        ttl_is_minimum: record.is_ttl_minimum,
         result: String::new(),
         summary: String::new(),
         events: Vec::new(),

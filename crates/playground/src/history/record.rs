@@ -27,6 +27,8 @@ pub struct KeyRecord {
     pub options: Option<AddOptions>,
     /// Whether a finished job releases its key before the TTL expires.
     pub releases_when_done: bool,
+    /// Whether the held key can expire later than recorded.
+    pub is_ttl_minimum: bool,
     /// Whether the key may have had adds and jobs that are missing here.
     pub is_partial: bool,
     pub notes: Vec<String>,
@@ -146,6 +148,7 @@ impl KeyRecord {
             jobs: find_jobs(&adds),
             now: adds.last().map_or(now, |add| add.add.at.max(now)),
             releases_when_done: system == System::Bunqueue,
+            is_ttl_minimum: false,
             is_partial: false,
             notes: Vec::new(),
             query,

@@ -221,6 +221,10 @@ pub struct JobKey {
     pub holder_id: Option<String>,
     pub ttl_ms: Option<i64>,
     pub expires_at: Option<i64>,
+    /// Whether the key can expire later than `expiresAt`, because the server does not report extensions.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub ttl_is_minimum: bool,
     /// Absent if the server does not report it. `ttlMs` is then unknown too.
     pub strategy: Option<Strategy>,
     /// The number of adds that were deduplicated against this job.

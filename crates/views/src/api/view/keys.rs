@@ -67,6 +67,10 @@ pub struct KeyRow {
     pub registered_at: Option<i64>,
     pub ttl_ms: Option<i64>,
     pub expires_at: Option<i64>,
+    /// Whether the key can expire later than `expiresAt`, because the server does not report extensions.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub ttl_is_minimum: bool,
     /// The strategy of the owner's add. Absent if the owner no longer exists, or the server does not report it.
     pub strategy: Option<Strategy>,
     /// The number of duplicates since the owner acquired the key.

@@ -83,6 +83,10 @@ pub struct KeyHistory {
     pub adds: Vec<HistoryAdd>,
     pub jobs: Vec<LaneJob>,
     pub keys: Vec<LaneKey>,
+    /// Whether the held key can expire later than its `until`, because the server does not report extensions.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<_>", optional))]
+    pub ttl_is_minimum: bool,
     /// Such as `Ran twice: v1, v4. v5 was discarded.`
     pub result: String,
     /// Such as `5 adds, 2 jobs`.
