@@ -11,6 +11,7 @@ from conformance.test_new_bunqueue import add, deferred_value, saved, start_owne
 from conformance.test_postgres_keys import add_backlog, bury, start_postgres
 from conformance.test_saved_jobs import in_queue, rows, run
 from kit.assertions import contains
+from kit.prompt import Prompt
 from kit.proxy import Proxy
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
@@ -83,8 +84,44 @@ def test_keys_lists_an_expired_key_whose_deferred_add_a_preview_cannot_find(t):
     t.server.complete("q", start_owner(t))
     owner = requeue_with_expired_key(t, backoff=HOUR)
     bury(t, delay=2 * HOUR)
-    contains(run(*in_queue(t, "add", "--key", "k", "--data", "{}"), code=1).stderr, UNCHECKED, "`onceoverd keys` does not list")
-    contains(run(*in_queue(t, "keys"), code=None).stdout, owner)
+    contains(run(*in_queue(t, "add", "--key", "k", "--data", "{}"), code=1).stderr, UNCHECKED, "list the queue's keys")
+    release_listed_key(t, owner)
+
+
+@pytest.mark.parametrize("is_buried", [False, True], ids=["short queue", "long queue"])
+def test_a_retried_job_does_not_hide_the_owner_of_a_listed_key(t, is_buried):
+    retried = start_owner(t)
+    t.server.wire.call("Discard", id=retried)
+    owner = requeue_with_expired_key(t, backoff=HOUR)
+    t.server.wire.call("RetryDlq", queue="q", jobId=retried)
+    if is_buried:
+        bury(t, delay=2 * HOUR)
+    assert ("another job may hold the key" in run(*in_queue(t, "why", "k"), code=None).stdout) == is_buried
+    release_listed_key(t, owner)
+
+
+def release_listed_key(t, owner):
+    [key] = rows(*in_queue(t, "keys"))
+    assert key["owner"] == owner
+    contains(run(*in_queue(t, "keys")).stdout, "deferred add")
+    run(*in_queue(t, "release", "k", "--owner", owner, "--yes"))
+    assert saved(t) == {"deferred:k": "deferred"}
+
+
+@pytest.mark.parametrize("is_undo", [False, True], ids=["add", "undo"])
+def test_an_add_is_not_sent_if_the_owner_is_lost_from_view_after_the_preview(t, is_undo):
+    t.server.complete("q", start_owner(t))
+    command = ["add", "--key", "k", "--data", "{}"]
+    if is_undo:
+        removed = t.server.add("q", key="k")
+        command = ["replay", "--change", run(*in_queue(t, "remove", removed, "--yes")).stderr.split()[-1]]
+    prompt = Prompt(*in_queue(t, *command))
+    owner = requeue_with_expired_key(t, backoff=HOUR)
+    bury(t, delay=2 * HOUR)
+    code, _, error = prompt.confirm()
+    contains(error, "can no longer be looked up")
+    assert (code, t.server.record(owner)["uniqueKey"], deferred_value(t, owner)) == (3 if is_undo else 1, "k", "deferred")
+    contains(run(*in_queue(t, *command), code=1).stderr, UNCHECKED)
 
 
 def test_an_undo_says_for_which_jobs_it_cannot_rule_out_a_deferred_add(t):

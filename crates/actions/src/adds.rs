@@ -236,7 +236,7 @@ fn rounding_warning(backend: &Guarded, plan: &AddJob) -> Option<String> {
 
 pub(crate) const UNCHECKED_DEFERRED_ADD: &str = "Cannot check whether the key has a deferred add, because the queue is too large to \
     search. If your program uses `keepLastIfActive` with this key, the add can delete a deferred add without a copy. To rule that out, \
-    check that `onceoverd keys` does not list the key.";
+    list the queue's keys. If this key is listed with a deferred add, release it first, which saves a copy.";
 
 const MAY_OVERWRITE_NEWER: &str =
     "The current deferred add may have been sent later, so this may replace a newer payload with an older payload.";

@@ -44,13 +44,18 @@ pub async fn find(
     name: &str,
     expected_owner: Option<&str>,
 ) -> Result<Key, ActionError> {
-    let found = match (backend.key(queue, name).await, expected_owner) {
-        (Err(error), Some(id)) if error.kind == ErrorKind::TooLarge => {
+    let found = backend.key(queue, name).await;
+    let is_owner_unknown = match &found {
+        Ok(key) => key.as_ref().is_some_and(|key| key.may_have_other_owner),
+        Err(error) => error.kind == ErrorKind::TooLarge,
+    };
+    let found = match expected_owner {
+        Some(id) if is_owner_unknown => {
             let not_held =
                 || ActionError::Refused(format!("Key {} is not held by job {}.", visible(name), visible(id)));
             Some(find_through_owner(backend, queue, name, id).await?.ok_or_else(not_held)?)
         }
-        (found, _) => found?,
+        _ => found?,
     };
     let Some(found) = found else {
         let not_held = format!("Key {} is not held in {}.", visible(name), visible(queue));

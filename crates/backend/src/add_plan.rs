@@ -4,7 +4,7 @@
 use crate::interrupt::shielded;
 use crate::{
     AddEdits, AddRequest, AddResult, Backend, BoxFuture, Capability, Consequence, Content, Error, Guarded, Intent, Job,
-    JobState, NewJob, OriginalAdd, Plan, Prediction, QueueName, Refusal, Result,
+    JobState, NewJob, OWNER_UNKNOWN, OriginalAdd, Plan, Prediction, QueueName, Refusal, Result,
 };
 
 const OWNER_CHANGED: &str = "The job that holds the key or ID changed after the preview, so the add would delete work that the preview did not name. Try again, and stop the key's producers if it keeps changing.";
@@ -168,6 +168,7 @@ impl Guarded {
                 plan.request.may_delete =
                     self.prepare_step(self.read(self.backend.work_versions(&at_risk.jobs))).await?;
             }
+            plan.request.needs_deferred_add_check = !plan.prediction.is_deferred_add_unchecked;
             if let Some(change) = self.prepare_step(self.change_since(&plan)).await? {
                 return Ok(Err(change));
             }
@@ -208,8 +209,7 @@ impl Guarded {
         if !(can_reuse_id || prepared.key.dedup.replace || prepared.key.dedup.keep_last) {
             return Ok(None);
         }
-        let named = plan.prediction.loss_versions();
-        let is_covered = self.predict_add(&prepared).await?.loss_versions().iter().all(|loss| named.contains(loss));
-        Ok((!is_covered).then_some(OWNER_CHANGED))
+        let unnamed = self.predict_add(&prepared).await?.unnamed_loss(&plan.prediction.loss_versions());
+        Ok(unnamed.map(|loss| if loss == OWNER_UNKNOWN { OWNER_UNKNOWN } else { OWNER_CHANGED }))
     }
 }

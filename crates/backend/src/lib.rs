@@ -115,7 +115,7 @@ pub use list_cursor::ListCursor;
 pub use onceover_engine::model::json_text::repair_json;
 pub use pages::{Failing, Omission, Page, Pages};
 pub use plan::{Change, ChangeJobs, CleanJobs, EditJob, Plan, ReleaseKeys, RestoreKeys, SetPaused};
-pub use prediction::{KeyOwner, Prediction, decide_duplicate};
+pub use prediction::{KeyOwner, OWNER_UNKNOWN, Prediction, decide_duplicate};
 pub use queue::{
     Limits, MinuteCount, Queue, QueueUpdate, RateLimit, RateWindow, Schedule, ScheduleState, StopCause, Throttle,
     WorkerConnection,

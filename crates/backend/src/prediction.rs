@@ -12,6 +12,10 @@ use onceover_engine::model::key::{DecisionCode, DedupPolicy, Outcome};
 use onceover_engine::model::rule_set::RuleSet;
 use onceover_engine::time::{Millis, Timestamp};
 
+/// Why an add is not sent if [`Prediction::is_deferred_add_unchecked`] has become true after its preview.
+pub const OWNER_UNKNOWN: &str = "The key's owner can no longer be looked up, so the add could delete a deferred add without a \
+    copy. Try again, and read the warning in the preview.";
+
 /// What an add would do now.
 #[derive(Clone, Debug, Default)]
 pub struct Prediction {
@@ -126,7 +130,13 @@ impl Prediction {
             Loss::FinishedJob(..) => format!("{loss:?} {:?} {}", self.finished_job_added_at, self.is_deferred()),
             _ => format!("{loss:?} {owner_added_at:?}"),
         };
-        self.losses.iter().map(version).collect()
+        let unchecked = self.is_deferred_add_unchecked.then(|| OWNER_UNKNOWN.to_owned());
+        self.losses.iter().map(version).chain(unchecked).collect()
+    }
+
+    /// Returns the first of the [`Prediction::loss_versions`] that a preview has not `named`.
+    pub fn unnamed_loss(&self, named: &[String]) -> Option<String> {
+        self.loss_versions().into_iter().find(|loss| !named.contains(loss))
     }
 
     /// Completes the prediction for an add whose job ID is free, and whose key is `held`.

@@ -39,6 +39,8 @@ pub struct AddRequest {
     pub is_bullmq: bool,
     /// The [versions](crate::Writer::work_versions) of all the work that the add may delete. `None` sets no condition.
     pub may_delete: Option<Vec<String>>,
+    /// Whether the add must be refused if it could delete a deferred add that cannot be looked up.
+    pub needs_deferred_add_check: bool,
 }
 
 /// Identifies a job, whose ID can be reused.

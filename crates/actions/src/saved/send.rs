@@ -8,7 +8,9 @@ use crate::adds::{self, AddReport};
 use onceover_backend::budget::{Backoff, time_limit};
 use onceover_backend::interrupt::cancelable;
 use onceover_backend::saved::{CopyStore, deferred_id};
-use onceover_backend::{AddEdits, AddRequest, Backend, Decision, Error, ErrorKind, Instant, Job, QueueName, Result};
+use onceover_backend::{
+    AddEdits, AddRequest, Backend, Decision, Error, ErrorKind, Instant, Job, OWNER_UNKNOWN, QueueName, Result,
+};
 use onceover_views::text::words::code;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -129,9 +131,11 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
     };
     let plan = backend.prepare_step(backend.plan_request(&request, &AddEdits::default())).await;
     let plan = plan.map_err(|error| skip_if_invalid(error.into()))?;
-    if !plan.prediction.decision.creates_work()
-        || plan.prediction.loss_versions().iter().any(|loss| !step.losses.contains(loss))
-    {
+    let unnamed = plan.prediction.unnamed_loss(&step.losses);
+    if unnamed.as_deref() == Some(OWNER_UNKNOWN) {
+        return Err(refused(OWNER_UNKNOWN));
+    }
+    if !plan.prediction.decision.creates_work() || unnamed.is_some() {
         return Err(refused("Another job took the key or ID after the preview."));
     }
     // Only the queues of a Redis connection have a prefix. On a new primary, the removed job may have returned and run.

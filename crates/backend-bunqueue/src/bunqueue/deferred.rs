@@ -10,7 +10,7 @@ use crate::packed::{PackedRecord, pack};
 use crate::response::{Response, check_stored};
 use crate::{Client, ServerKind, parse, replay};
 use onceover_backend::saved::{self, CopyRead, DeferredCopy, JobCopy, deferred_id, named_job};
-use onceover_backend::{AddRequest, Error, ErrorKind, Job, JobState, Outcome};
+use onceover_backend::{AddRequest, Error, ErrorKind, Job, JobState, OWNER_UNKNOWN, Outcome};
 use serde_json::{Value, json};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -128,12 +128,15 @@ pub async fn read_owner(client: &Client, request: &AddRequest) -> Result<Option<
     }
     // An earlier search can lack the owner, whose deferred add would then be lost.
     client.cache().owner_index = None;
-    let owner = match keys::find(client, &request.queue.name, key, 0).await {
-        // The search for the owner on PostgreSQL has reached its limit. The add's prediction warns about that.
-        Err(error) if error.kind == ErrorKind::TooLarge => None,
-        held => held?.and_then(|held| held.owner),
+    let (held, is_unknown) = match keys::find(client, &request.queue.name, key, 0).await {
+        Ok(Some(held)) if held.may_have_other_owner => (Some(held), true),
+        Err(error) if error.kind == ErrorKind::TooLarge => (None, true),
+        held => (held?, false),
     };
-    let Some(owner) = owner else { return Ok(None) };
+    if is_unknown && request.needs_deferred_add_check && can_be_deleted_by_any_add(client).await? {
+        return Err(Error::new(ErrorKind::InvalidInput, format!("Nothing was added. {OWNER_UNKNOWN}")));
+    }
+    let Some(owner) = held.and_then(|held| held.owner) else { return Ok(None) };
     client.evict(&owner.id);
     client.packed_record(&owner.id).await
 }

@@ -21,7 +21,7 @@ pub async fn check_options(client: &Client, request: &AddRequest, owner: &Value)
     }
     // Deferring an add removes the key's TTL, but a later `extend` sets one again. The record shows neither.
     let effect = if owner["deduplicationTtl"].is_number() && postgres::is_in_use(client).await? {
-        "any add would delete it if the key's TTL has expired, which PostgreSQL does not report"
+        "any add would delete it if the key's TTL has expired, which the server does not report"
     } else if is_deferred(request, owner) {
         return Ok(());
     } else if job.replace {

@@ -11,7 +11,7 @@ use onceover_backend::{
     AddRequest, Error, ErrorKind, JobState, Key, KeyKind, Omission, Owner, Page, Pages, QueueName, async_trait,
 };
 use serde_json::{Value, json};
-use std::collections::{HashSet, VecDeque};
+use std::collections::{BTreeMap, HashSet, VecDeque};
 
 /// The keys of one queue, or of all queues.
 pub struct KeyPages {
@@ -25,6 +25,8 @@ pub struct KeyPages {
     jobs: Vec<Row>,
     /// Keys already returned. A job can appear twice if it changes state during the scan.
     returned: HashSet<(QueueName, String)>,
+    /// The keys of the current queue whose owners may have lost them. They are returned last, unless a certain owner turns up.
+    doubtful: BTreeMap<String, Key>,
     scanned: u64,
     gaps: Vec<Omission>,
 }
@@ -38,6 +40,9 @@ impl Pages<Key> for KeyPages {
                 self.jobs = list.next().await?;
                 self.gaps.extend(list.key_omission().filter(|gap| !self.gaps.contains(gap)));
                 self.scanned += self.jobs.len() as u64;
+            } else if !self.doubtful.is_empty() {
+                let rows = std::mem::take(&mut self.doubtful).into_values().collect();
+                return Ok(Some(Page { rows, scanned: self.scanned, total: None }));
             } else if !self.start_next_queue().await? {
                 return Ok(None);
             }
@@ -59,6 +64,7 @@ impl KeyPages {
             lists: VecDeque::new(),
             jobs: Vec::new(),
             returned: HashSet::new(),
+            doubtful: BTreeMap::new(),
             scanned: 0,
             gaps: Vec::new(),
         }
@@ -82,12 +88,17 @@ impl KeyPages {
     async fn look_up_keys(&mut self) -> Result<Vec<Key>, Error> {
         let mut names = HashSet::new();
         let mut lookups = Vec::new();
+        // Several jobs can have the same key, but only one holds it.
+        if self.jobs.iter().any(|row| row.job.key.is_some() && !postgres::is_certain_owner(row))
+            && postgres::is_in_use(&self.client).await?
+        {
+            self.jobs.sort_by_key(|row| !postgres::is_certain_owner(row));
+        }
         for row in &self.jobs {
             let Some(key) = &row.job.key else { continue };
             if postgres::has_lost_key(&self.client, row).await? {
                 continue;
             }
-            // Several jobs can have the same key, but only one holds it.
             let name = (row.job.queue.clone(), key.clone());
             if !self.returned.contains(&name) && names.insert(name) {
                 lookups.push((row, key));
@@ -129,11 +140,20 @@ impl KeyPages {
             {
                 owner = Some(row.clone());
             }
-            if let Some(owner) = owner
-                && let Some(mut key) = held_key(&self.client, &owner, key, now).await?
-            {
-                self.client.find_blocker(&mut key, DEPENDENCIES_MAX).await?;
-                keys.push(key);
+            let is_doubtful = postgres::may_hide_owner(&self.client, owner.as_ref()).await?;
+            let mut held = None;
+            if let Some(owner) = owner {
+                held = held_key(&self.client, &owner, key, now).await?;
+            }
+            if let Some(held) = &mut held {
+                self.client.find_blocker(held, DEPENDENCIES_MAX).await?;
+            }
+            if is_doubtful {
+                names.remove(&(row.job.queue.clone(), key.clone()));
+                self.doubtful.extend(held.map(|held| (key.clone(), held)));
+            } else {
+                self.doubtful.remove(key);
+                keys.extend(held);
             }
         }
         self.returned.extend(names);

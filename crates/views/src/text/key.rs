@@ -171,6 +171,9 @@ pub fn is_unused_id(key: &Key) -> bool {
     key.lasting_block().is_some() && key.health() == KeyHealth::Healthy
 }
 
+pub(crate) const MAY_HAVE_OTHER_OWNER: &str = " If this job was retried after it had failed, another job may hold the key instead. The queue \
+    is too large to search for that job, but the list of its keys shows the owner.";
+
 /// Returns additional sentences about an unfinished owner, each with a leading space.
 fn owner_notes(key: &Key, owner: &Owner) -> String {
     let expires_first = matches!((key.expires_at(), owner.runs_at), (Some(end), Some(runs)) if end < runs);
@@ -180,6 +183,7 @@ fn owner_notes(key: &Key, owner: &Owner) -> String {
         (owner.abandoned, " No worker is processing the job."),
         (key.has_deferred_add, " A deferred add becomes a job when the owner finishes."),
         (expires_first, " The key expires before the job runs."),
+        (key.may_have_other_owner, MAY_HAVE_OTHER_OWNER),
     ];
     notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| *note).collect()
 }

@@ -1,7 +1,7 @@
 //! Words what an add with a key or job ID would do now, and why.
 
 use crate::text::diagnosis::{Context, job, retry_target};
-use crate::text::key::{assumption, doubt, expiry, is_unused_id, millis, unused_id_note};
+use crate::text::key::{MAY_HAVE_OTHER_OWNER, assumption, doubt, expiry, is_unused_id, millis, unused_id_note};
 use crate::text::queue_health::{self, owner_age, owner_obstacle, stalls_sentence};
 use crate::text::versions;
 use crate::text::words::{ago, capitalize, code, duration, plural};
@@ -182,6 +182,7 @@ fn key_cause(key: &Key, owner: &Owner) -> String {
     let status = status(key, owner);
     let owner_status = format!("The key's owner, {}, {}", job(&owner.id), predicate(key, owner));
     match (key.stuck(), expiry(key)) {
+        _ if key.may_have_other_owner => format!("{status} and appears to hold the key.{MAY_HAVE_OTHER_OWNER}"),
         (Some(StuckReason::Renewed { for_ms }), _) => format!(
             "{owner_status}, but adds with `extend` have kept resetting the key's TTL for {}. The key will not expire while they continue.",
             duration(millis(for_ms))
