@@ -1,10 +1,11 @@
 """`onceoverd` looks into a real bunqueue server, and changes what it is told to: keys of live jobs, jobs, releases, retries, replays."""
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
 import pytest
 
 from attach.bunqueue_servers import TOKEN, Postgres, Server
 from attach.follower import Follower
+from attach.idle import Ui
 from attach.servers import onceoverd
 from kit.assertions import contains, same, until
 from kit.drafts import draft
@@ -59,6 +60,18 @@ def test_looked_into_and_changed(server, push):
     same(server.ask("replay", "--queue", "q", "--yes", held)[0][0]["decision"], "created")
     server.ask("retry", "--queue", "other", "--yes", failed)
     until("it waits again", lambda: push("GetState", id=failed)["state"] == "waiting")
+
+
+def test_the_ui_knows_which_ttls_are_only_a_minimum(server, broker):
+    is_extended = {"exact": False, "extended": True}
+    for key, extend in is_extended.items():
+        server.wire.call("PUSH", queue="q", data={}, uniqueKey=key, dedup={"ttl": 600_000, "extend": extend})
+    ui = Ui(broker, server.url.replace("//", f"//{quote(TOKEN)}@"))
+    keys = until("both keys are listed", lambda: ui.poll() and len(rows := ui.ask("keys", limit=10)["rows"]) == 2 and rows)
+    jobs = [row["key"] for row in ui.ask("jobs", limit=10)["rows"]]
+    histories = [{"key": key, **ui.ask("keyHistory", queue="q", key=key, jobId=False)} for key in is_extended]
+    for rows in (keys, jobs, histories):
+        same({row["key"]: row.get("ttlIsMinimum", False) for row in rows}, is_extended)
 
 
 def test_adds_as_they_come(server, push):

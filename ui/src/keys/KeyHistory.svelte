@@ -37,17 +37,18 @@
   const until = $derived(history?.keys.find((key) => key.to === null)?.until);
   const expiresAt = $derived(history && until ? history.startedAt + until : null);
   const leftMs = $derived(expiresAt && live.connected && !live.paused ? expiresAt - timeUntil(expiresAt) : null);
+  const isMinimum = $derived(history?.ttlIsMinimum ?? false);
   // Not every server reports an expiry as a change.
   const overdueSeconds = $derived(Math.max(0, Math.ceil(-(leftMs ?? 0) / 1000)));
   $effect(() => {
-    if (overdueSeconds > 0) untrack(() => void load());
+    if (overdueSeconds > 0 && !isMinimum) untrack(() => void load());
   });
 
   const rows = $derived.by(() => {
     const events = history?.events ?? [];
     const present = events.at(-1);
     if (!present || leftMs === null || leftMs <= 0) return events;
-    const detail = `Expires in ${timeLeft(leftMs)}${history?.ttlIsMinimum ? ' or later' : ''}`;
+    const detail = `Expires in ${timeLeft(leftMs)}${isMinimum ? ' or later' : ''}`;
     return [...events.slice(0, -1), { ...present, detail }];
   });
   const listParams: Record<string, string> = query.jobId
