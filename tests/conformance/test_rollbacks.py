@@ -39,6 +39,20 @@ def test_an_undo_skips_the_jobs_whose_removal_was_rolled_back(t):
 
 
 @on("bullmq", "bull")
+@pytest.mark.parametrize("undos", [1, 2])
+def test_an_undo_skips_a_job_whose_first_removal_was_rolled_back(t, undos):
+    first = t.server.add("q", {"v": 0})
+    roll_back = snapshot(t)
+    for _ in range(undos):
+        undo(remove_all(t))
+    t.server.add("q", {"v": 1})
+    change = remove_all(t).split()[-1]
+    roll_back()
+    contains(run(*in_queue(t, "replay", "--change", change, "--yes")).stderr, f"brought back from job `{first}`")
+    assert waiting(t) == [0, 1]
+
+
+@on("bullmq", "bull")
 def test_again_adds_only_the_jobs_that_a_rollback_has_lost(t):
     jobs = [t.server.add("q", {"v": v}) for v in range(3)]
     output = remove_all(t)

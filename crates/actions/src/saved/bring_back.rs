@@ -5,11 +5,11 @@ use super::original_adds::OriginalAdds;
 use super::presence::{self, CountedJobs, Presence, unfinished_owner};
 use super::progress::ALREADY_BACK;
 use super::repetition::Repetition;
-use super::reservations::{Conflict, Reservations};
+use super::reservations::{Conflict, Reservations, is_throttled};
 use super::send::{Step, linked, reach_primaries, send_batch};
 use super::{Copies, Progress, explain_missing, storage, text};
 use crate::adds::{self, AddReport, Warnings};
-use onceover_activity::saved::{SavedJob, Selection};
+use onceover_activity::saved::{Returned, SavedJob, Selection};
 use onceover_backend::batch_checks::in_batch;
 use onceover_backend::budget::BATCH_SIZE;
 use onceover_backend::saved::Tie;
@@ -38,6 +38,9 @@ const SAME_KEY: &str =
     "An earlier job of this change has the same key. The copy is kept. Bring it back on its own once the key is free";
 const SAME_ID: &str =
     "An earlier job of this change has the same ID. The copy is kept. Bring it back on its own once that ID is free";
+const OTHER_IS_BACK: &str = "Another job of this change has the same key or ID, and has already been brought back. The copy is kept. If \
+    this job is separate work, bring it back on its own";
+const NEWER_IS_BACK: &str = "A newer job with the same key or ID has already been brought back.";
 const SHARES_KEY: &str = "Another job of this change has the same key. Onceover releases the key from that job before this add, so \
     that both come back.";
 const OLDER_PAYLOAD: &str =
@@ -74,6 +77,7 @@ pub struct BringBack {
     older_copies: Option<String>,
     /// The copies that share their key with a later job of their change, and for each whether that is its deferred add.
     superseded: HashMap<i64, bool>,
+    returned: Returned,
     counted: CountedJobs,
     skipped: Remarks,
     warnings: Remarks,
@@ -135,6 +139,7 @@ impl BringBack {
             let missing = explain_missing(&copies.archive, &copies.selection)?;
             let older_copies = text::older_copies(&copies.archive, &copies.selection)?;
             let mut plan = BringBack { missing, older_copies, superseded, repeats, is_single, ..BringBack::default() };
+            plan.returned = copies.archive.returned(&copies.selection).map_err(storage)?;
             if !is_single
                 && plan.missing.is_none()
                 && let Some(change) = &copies.selection.change
@@ -155,7 +160,7 @@ impl BringBack {
         numbers: &[i64],
         queues: &mut HashMap<QueueName, QueueFacts>,
     ) -> Result<()> {
-        let found = presence::read(copies, numbers, &mut self.counted).await?;
+        let found = presence::read(copies, numbers, &self.returned, &mut self.counted).await?;
         for (index, number) in numbers.iter().enumerate() {
             let Some(saved) = copies.get(*number)? else { continue };
             if found.is_outdated(&saved) {
@@ -317,11 +322,16 @@ impl BringBack {
             self.skipped.add(advice, saved, format!("{} {advice}", predicted_sentences(&plan.prediction)));
             return false;
         }
-        if let Err(conflict) = facts.reservations.reserve(saved, plan, has_predecessor) {
-            let conflict = match conflict {
-                Conflict::Key => SAME_KEY,
-                Conflict::Id => SAME_ID,
-            };
+        let conflict = if self.yields_to_returned_job(saved, plan) {
+            Some(OTHER_IS_BACK)
+        } else {
+            match facts.reservations.reserve(saved, plan, has_predecessor) {
+                Ok(()) => None,
+                Err(Conflict::Key) => Some(SAME_KEY),
+                Err(Conflict::Id) => Some(SAME_ID),
+            }
+        };
+        if let Some(conflict) = conflict {
             let reason = format!("{conflict}: on the Removed tab, or with `{}`.", text::selection(saved));
             self.skipped.add(conflict, saved, reason);
             return false;
@@ -329,9 +339,21 @@ impl BringBack {
         if self.is_single && is_deferred.is_some() {
             let warning = format!("The same change removed a later {later} with this key. {IS_OLDER}");
             self.warnings.add(later, saved, warning);
+        } else if self.returned.has_newer_job(saved, plan.request.job.id.as_deref()) {
+            self.warnings.add(NEWER_IS_BACK, saved, format!("{NEWER_IS_BACK} {IS_OLDER}"));
         }
         facts.accepts_adds = true;
         true
+    }
+
+    /// Returns whether an earlier undo has brought back the one job that this change restores for the add's key or custom ID.
+    fn yields_to_returned_job(&self, saved: &SavedJob, plan: &AddJob) -> bool {
+        // The last add with `replace`, and a deferred add, are meant to follow the other jobs.
+        let may_follow = is_throttled(plan) || plan.prediction.add.dedup.replace || saved.copy.is_deferred_add;
+        if self.is_single || may_follow || saved.replays > 0 {
+            return false;
+        }
+        self.returned.has_job_of_change(saved, plan.request.job.id.as_deref())
     }
 
     async fn record_prediction(

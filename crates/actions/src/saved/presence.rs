@@ -2,7 +2,7 @@
 //! had confirmed.
 
 use super::{Copies, storage};
-use onceover_activity::saved::{SavedJob, Selection};
+use onceover_activity::saved::{Returned, SavedJob, Selection};
 use onceover_backend::saved::{CopyMatch, CopyRead};
 use onceover_backend::{Backend, ErrorKind, Guarded, Job, QueueName, Result, System, hash_of};
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -10,6 +10,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 pub(super) enum Presence {
     /// The removed job itself exists.
     Original,
+    /// The removed job had been brought back from the job with this ID, which exists.
+    Earlier(String),
     /// See [`CopyMatch::Ambiguous`].
     Ambiguous,
     /// The job that brought it back exists, with the same payload.
@@ -50,9 +52,14 @@ impl Found {
 pub(super) struct CountedJobs(HashSet<u64>);
 
 /// Checks one batch of copies.
-pub(super) async fn read(copies: &Copies, numbers: &[i64], counted: &mut CountedJobs) -> Result<Found> {
+pub(super) async fn read(
+    copies: &Copies,
+    numbers: &[i64],
+    returned: &Returned,
+    counted: &mut CountedJobs,
+) -> Result<Found> {
     let mut found = Found::default();
-    for (queue, Lookups { jobs, meanings }) in lookups(copies, numbers, &mut found)? {
+    for (queue, Lookups { jobs, meanings }) in lookups(copies, numbers, returned, &mut found)? {
         let backend = copies.backend(&queue)?;
         let mut meanings = meanings.into_iter();
         let mut unread = &jobs[..];
@@ -91,7 +98,7 @@ pub(super) async fn is_missing(copies: &Copies, saved: &SavedJob) -> Result<bool
     if saved.replayed_as.is_none() || saved.was_deferred() {
         return Ok(false);
     }
-    let found = read(copies, &[saved.number], &mut CountedJobs::default()).await?;
+    let found = read(copies, &[saved.number], &Returned::default(), &mut CountedJobs::default()).await?;
     Ok(!found.presence.contains_key(&saved.number))
 }
 
@@ -139,24 +146,56 @@ pub(super) fn is_same_job(found: &Job, saved: &Job, added_at: Option<i64>) -> bo
     !has_other_time && found.may_have_work_of(saved)
 }
 
-fn lookups(copies: &Copies, numbers: &[i64], found: &mut Found) -> Result<BTreeMap<QueueName, Lookups>> {
+/// Returns the copy from which the job of `saved` had been brought back.
+fn previous_copy(copies: &Copies, saved: &SavedJob, returned: &Returned) -> Result<Option<SavedJob>> {
+    let job = &saved.copy.job;
+    for &number in returned.with_id_of(job).iter().rev().filter(|number| **number < saved.number) {
+        let selection =
+            Selection { number: Some(number), queues: copies.selection.queues.clone(), ..Selection::default() };
+        if let Some(earlier) = copies.archive.page(&selection, i64::MAX).map_err(storage)?.pop()
+            && is_same_job(job, &earlier.copy.job, earlier.replay_added_at)
+        {
+            return Ok(Some(earlier));
+        }
+    }
+    Ok(None)
+}
+
+fn lookups(
+    copies: &Copies,
+    numbers: &[i64],
+    returned: &Returned,
+    found: &mut Found,
+) -> Result<BTreeMap<QueueName, Lookups>> {
     let mut queues: BTreeMap<QueueName, Lookups> = BTreeMap::new();
     for &number in numbers {
         let Some(saved) = copies.get(number)?.filter(|saved| saved.copy.tie.is_none()) else { continue };
         found.replays.insert(number, (saved.replays, saved.replayed_as.clone()));
         let queue = saved.copy.job.queue.clone();
         let backend = copies.backend(&queue)?;
-        let job = Job { queue: backend.queue_of_copy(&queue), ..saved.copy.job.truncated(0) };
+        let on_server = |job: &Job| Job { queue: backend.queue_of_copy(&job.queue), ..job.clone().truncated(0) };
+        // On bunqueue, each lookup counts toward the rate limit, so confirmed removals are checked only after a restart.
+        let needs_check = |saved: &SavedJob| {
+            let is_trusted = saved.is_verified && saved.is_confirmed && backend.system() == System::Bunqueue;
+            !is_trusted && !saved.copy.is_deferred_add
+        };
+        let job = on_server(&saved.copy.job);
         let lookups = queues.entry(queue).or_default();
-        if let Some(id) = saved.replayed_as {
+        if let Some(id) = saved.replayed_as.clone() {
             lookups.jobs.push(Job { id, added_at: saved.replay_added_at, ..job.clone() });
             lookups.meanings.push((number, Presence::BroughtBack));
         }
-        // On bunqueue, each lookup counts toward the rate limit, so confirmed removals are checked only after a restart.
-        let is_trusted = saved.is_verified && saved.is_confirmed && backend.system() == System::Bunqueue;
-        if !is_trusted && !saved.copy.is_deferred_add {
+        if needs_check(&saved) {
             lookups.jobs.push(job);
             lookups.meanings.push((number, Presence::Original));
+        }
+        let mut later = saved;
+        while let Some(earlier) = previous_copy(copies, &later, returned)? {
+            if needs_check(&earlier) {
+                lookups.jobs.push(on_server(&earlier.copy.job));
+                lookups.meanings.push((number, Presence::Earlier(earlier.copy.job.id.clone())));
+            }
+            later = earlier;
         }
     }
     Ok(queues)
@@ -175,8 +214,8 @@ fn compare(backend: &Guarded, wanted: &Job, read: CopyRead, meaning: Presence) -
         return Ok((is_same_job(&current.job, wanted, wanted.added_at) && !has_other_key).then_some(meaning));
     }
     Ok(match backend.match_copy(wanted, &current) {
-        CopyMatch::Same => Some(Presence::Original),
-        CopyMatch::Ambiguous => Some(Presence::Ambiguous),
+        CopyMatch::Same => Some(meaning),
+        CopyMatch::Ambiguous => matches!(meaning, Presence::Original).then_some(Presence::Ambiguous),
         CopyMatch::Absent => None,
     })
 }

@@ -20,6 +20,8 @@ pub(super) const KEEP_ORDER: &str = "To keep the order, do that before you bring
 enum Kind {
     /// See [`Presence::Original`].
     Original,
+    /// See [`Presence::Earlier`].
+    Earlier,
     /// See [`Presence::Ambiguous`].
     Ambiguous,
     /// The removal was not confirmed, and the lookup of the job has failed.
@@ -59,6 +61,14 @@ impl Repetition {
         let reason = if saved.replayed_as.is_some() { text::replayed(saved) } else { logged.or(text::replayed(saved)) };
         let (kind, reason) = match (presence, reason) {
             (Some(Presence::Original), _) => (Kind::Original, ORIGINAL.to_owned()),
+            (Some(Presence::Earlier(id)), _) => {
+                let reason = format!(
+                    "The job had been brought back from job {}, which the server has again. A failover or a restart may have undone \
+                     that job's removal.",
+                    code(id)
+                );
+                (Kind::Earlier, reason)
+            }
             // With a custom ID, the add's own prediction names the other job.
             (Some(Presence::Ambiguous), None) if request.job.id.is_none() => (Kind::Ambiguous, AMBIGUOUS.to_owned()),
             (Some(Presence::Unknown(cause)), None) if !saved.is_confirmed => {
@@ -94,9 +104,13 @@ impl Repetition {
         match self.kind {
             // The later copy would not show that its work has come back.
             Kind::RemovedAgain | Kind::BackAgain => false,
-            Kind::Original | Kind::Unchecked | Kind::Deferred | Kind::BroughtBack | Kind::Logged | Kind::Sent => {
-                is_single
-            }
+            Kind::Original
+            | Kind::Earlier
+            | Kind::Unchecked
+            | Kind::Deferred
+            | Kind::BroughtBack
+            | Kind::Logged
+            | Kind::Sent => is_single,
             Kind::Ambiguous | Kind::Missing | Kind::Replayed => true,
         }
     }
@@ -112,7 +126,7 @@ impl Repetition {
             return format!("{} Its work may run twice.", self.reason);
         }
         let mut warning = format!(
-            "{} {}. If it was lost in a failover or restart, add it again. If it has run instead, its work will run twice.",
+            "{} {}. If it was lost in a failover or restart, add it again. If it has run or was edited instead, its work will run twice.",
             self.reason,
             text::MISSING
         );
@@ -138,13 +152,15 @@ impl Repetition {
             Kind::Ambiguous => "If it is a different job, use `onceoverd replay` with `--again`.",
             Kind::Missing => &format!(
                 "{}, so it may have run. If it was lost in a failover or restart instead, use `onceoverd replay` with `--again`, \
-                 which also repeats any such job that has run.",
+                 which also repeats any such job that has run or was edited.",
                 text::MISSING
             ),
             Kind::RemovedAgain => "If the job is still needed, use the later copy.",
             Kind::BackAgain => "If that job was lost, use the later copy with `--again`.",
             _ if is_single => "To add it a second time, use `onceoverd replay` with `--again`.",
-            Kind::Original | Kind::Replayed | Kind::Logged => &format!("To add it anyway, {}.", only_that_job(saved)),
+            Kind::Original | Kind::Earlier | Kind::Replayed | Kind::Logged => {
+                &format!("To add it anyway, {}.", only_that_job(saved))
+            }
             Kind::BroughtBack => return self.reason.clone(),
         };
         format!("{} {advice}", self.reason)

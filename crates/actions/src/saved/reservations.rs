@@ -32,6 +32,12 @@ pub(super) enum Conflict {
     Id,
 }
 
+/// Returns whether other jobs with the add's key are separate work, which was added after the key's TTL had expired.
+pub(super) fn is_throttled(plan: &AddJob) -> bool {
+    let dedup = plan.prediction.add.dedup;
+    plan.request.job.ttl_ms.is_some() && !dedup.replace && !dedup.keep_last
+}
+
 impl Reservations {
     /// Records a job that has already come back, so that a repeated command can continue with the other jobs of its key.
     pub(super) fn record_back(&mut self, saved: &SavedJob) {
@@ -45,8 +51,7 @@ impl Reservations {
         }
     }
 
-    /// Returns the copy whose job must release the key before this add. Jobs with one throttle key exist side by side if its TTL has
-    /// expired between their adds, so each of them is separate work.
+    /// Returns the copy whose job must release the key before this add.
     pub(super) async fn predecessor(
         &self,
         copies: &Copies,
@@ -56,10 +61,9 @@ impl Reservations {
         let add = &plan.prediction.add;
         let Some(holder) = add.key.as_ref().and_then(|key| self.keys.get(key)) else { return Ok(None) };
         let backend = copies.backend(&saved.copy.job.queue)?;
-        let is_throttled = plan.request.job.ttl_ms.is_some() && !add.dedup.replace && !add.dedup.keep_last;
         // Failed jobs are added last, so such a job would run after a newer one.
         let is_out_of_order = saved.copy.job.state == JobState::Failed && self.has_later_job(saved);
-        if !is_throttled || is_out_of_order || !backend.capabilities().supports(Capability::Release) {
+        if !is_throttled(plan) || is_out_of_order || !backend.capabilities().supports(Capability::Release) {
             return Ok(None);
         }
         let mut is_available = plan.prediction.decision.creates_work();

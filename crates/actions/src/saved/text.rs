@@ -148,7 +148,11 @@ pub fn replayed(saved: &SavedJob) -> Option<String> {
         _ if saved.was_deferred() => {
             Some("The job was already brought back as a deferred add, which a later add can overwrite or the server can still reject.".to_owned())
         }
-        (Some(job), _) => Some(format!("The job was already brought back as job {}.", code(job))),
+        (Some(job), 1) => Some(format!("The job was already brought back as job {}.", code(job))),
+        (Some(job), times) => Some(format!(
+            "The job was already brought back {times} times, most recently as job {}. Onceover looks only for that job.",
+            code(job)
+        )),
         (None, _) => Some("The job may already have been brought back, but that add was not confirmed.".to_owned()),
     }
 }

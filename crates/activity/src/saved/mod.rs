@@ -3,6 +3,7 @@
 mod archive;
 mod database;
 mod erase;
+mod returned;
 mod rows;
 mod server;
 mod unconfirmed;
@@ -11,5 +12,6 @@ mod unsaved;
 pub use archive::{Archive, Receipt, ReleasedKey};
 pub use database::{SavedJobs, VARIABLE};
 pub use erase::Erased;
+pub use returned::Returned;
 pub use rows::{SavedJob, SavedQueue, Selection};
 pub use server::ServerKey;

@@ -6,7 +6,7 @@ use super::{Archive, ServerKey};
 use data_encoding::HEXLOWER;
 use onceover_backend::budget::{CALL_TIMEOUT, ROUND_TRIP_BYTES};
 use onceover_backend::saved::{CopyFacts, CopyMatch, JobCopy, deferred_id};
-use onceover_backend::{Content, Job, JobState, QueueName, hash_of};
+use onceover_backend::{Content, Job, JobState, QueueName};
 use rusqlite::{OptionalExtension, Params, Row, TransactionBehavior};
 use std::collections::{HashMap, HashSet};
 use std::sync::atomic::Ordering;
@@ -20,7 +20,7 @@ const COLUMNS: &str = "replays, replayed_as, id, name, state, key, attempts, pri
 /// A queue that has copies. It appears once for each address and start of its server.
 #[derive(Clone, Debug)]
 pub struct SavedQueue {
-    number: i64,
+    pub(super) number: i64,
     pub name: QueueName,
     /// See [`ServerKey::address`].
     pub address: String,
@@ -327,45 +327,6 @@ impl Archive {
     pub fn last_number(&self) -> Result<i64, String> {
         let query = "SELECT coalesce(max(number), 0) FROM jobs";
         self.store.read(|connection| Ok(connection.query_row(query, [], |row| row.get(0))?))
-    }
-
-    /// Returns the latest change that has a selected job to bring back. Results, hints and buttons offer only such a change.
-    /// A job does not count if its key has come back with another job of the same change or a later one.
-    pub fn last_undoable_change(&self, selection: &Selection) -> Result<Option<String>, String> {
-        let condition = selection.condition();
-        let queues = selection.queue_numbers();
-        let names: HashMap<i64, &QueueName> =
-            selection.queues.iter().map(|queue| (queue.number, &queue.name)).collect();
-        // That change is usually the newest.
-        let query = format!(
-            "SELECT change, queue, key, replayed_as IS NOT NULL FROM jobs NOT INDEXED
-             WHERE iif(replayed_as IS NULL, tie IS NULL AND {condition} AND {STATUS} != 'present', key IS NOT NULL AND queue IN ({queues}))
-             ORDER BY number DESC"
-        );
-        self.store.read(|connection| {
-            let mut statement = connection.prepare(&query)?;
-            let mut rows = statement.query([])?;
-            let mut returned_keys = HashSet::new();
-            // The change that is being read, and the keys of its jobs that are not back.
-            let mut current = String::new();
-            let mut open_keys = HashSet::new();
-            while let Some(row) = rows.next()? {
-                let change: String = row.get(0)?;
-                if change != current && !open_keys.is_empty() {
-                    break;
-                }
-                let Some(key) = row.get::<_, Option<String>>(2)? else { return Ok(Some(change)) };
-                let key = hash_of(&(names.get(&row.get(1)?), key));
-                if row.get(3)? {
-                    open_keys.remove(&key);
-                    returned_keys.insert(key);
-                } else if !returned_keys.contains(&key) {
-                    open_keys.insert(key);
-                }
-                current = change;
-            }
-            Ok((!open_keys.is_empty()).then_some(current))
-        })
     }
 
     /// Returns whether a change has a copy from any server.

@@ -1,0 +1,73 @@
+"""An undo takes into account the jobs that earlier undos have brought back."""
+import time
+
+import pytest
+
+from conformance.test_restored_work import bring_back, remove_all, work
+from conformance.test_saved_jobs import SERVERS, in_queue, on, run
+from kit.assertions import contains
+
+pytestmark = pytest.mark.usefixtures("shared_files")
+NEWER = "A newer job with the same key or ID has already been brought back"
+
+
+def add_failed_with_one_key(t):
+    jobs = []
+    for number in range(3):
+        jobs.append(t.server.add_in_state("q", "failed", data={"n": number}, key="k"))
+        time.sleep(0.002)
+    return jobs
+
+
+@on(*SERVERS)
+@pytest.mark.parametrize("first", [None, 2], ids=["whole change", "last job"])
+def test_a_repeated_undo_adds_no_second_job_with_one_key(t, first):
+    jobs = add_failed_with_one_key(t)
+    command = remove_all(t, "failed")
+    if first is None:
+        bring_back(command, code=3)
+    else:
+        bring_back([*command, "--removed", jobs[first]])
+    assert work(t, 1) == [first or 0]
+    contains(bring_back(command, code=3), "Skipped 2 jobs", "bring it back on its own")
+    assert work(t, 0) == []
+    bring_back([*command, "--removed", jobs[1]])
+    assert work(t, 1) == [1]
+
+
+@on("bullmq", "bunqueue")
+@pytest.mark.parametrize("option", ["key", "jobId"])
+def test_an_older_removal_is_not_offered_after_a_newer_job_has_come_back(t, option):
+    commands = []
+    for number in range(2):
+        t.server.add("q", {"n": number}, removeOnComplete=True, **{option: "same"})
+        commands.append(remove_all(t, "waiting"))
+        time.sleep(0.002)
+    older, newer = commands
+    assert NEWER not in bring_back(newer)
+    assert work(t, 1) == [1]
+    assert "--change" not in run(*in_queue(t, "jobs", "--removed")).stderr
+    contains(bring_back(older), NEWER, "older payload")
+
+
+@on("bullmq")
+def test_a_newer_removal_is_still_offered_after_an_older_job_has_come_back(t):
+    commands = []
+    for number in range(2):
+        t.server.add("q", {"n": number}, removeOnComplete=True, jobId="same")
+        commands.append(remove_all(t, "waiting"))
+        time.sleep(0.002)
+    older, newer = commands
+    assert NEWER not in bring_back(older)
+    assert work(t, 1) == [0]
+    contains(run(*in_queue(t, "jobs", "--removed")).stderr, newer[-2])
+    assert NEWER not in bring_back(newer)
+
+
+@on("bullmq")
+def test_a_preview_says_that_a_job_has_come_back_several_times(t):
+    job = t.server.add("q", {"n": 0})
+    command = remove_all(t, "waiting")
+    bring_back(command)
+    bring_back([*command, "--removed", job, "--again"])
+    contains(bring_back(command, code=3), "brought back 2 times", "looks only for that job")
