@@ -3,8 +3,8 @@ import time
 
 import pytest
 
-from conformance.test_restored_work import bring_back, remove_all, work
-from conformance.test_saved_jobs import SERVERS, in_queue, on, run
+from conformance.test_restored_work import add_throttled, bring_back, remove_all, work
+from conformance.test_saved_jobs import SERVERS, copies, in_queue, on, run
 from kit.assertions import contains
 
 pytestmark = pytest.mark.usefixtures("shared_files")
@@ -62,6 +62,44 @@ def test_a_newer_removal_is_still_offered_after_an_older_job_has_come_back(t):
     assert work(t, 1) == [0]
     contains(run(*in_queue(t, "jobs", "--removed")).stderr, newer[-2])
     assert NEWER not in bring_back(newer)
+
+
+@on("bullmq", "bunqueue")
+def test_a_job_keeps_the_age_of_its_original_add(t):
+    commands = []
+    for number in range(2):
+        t.server.add("q", {"n": number}, removeOnComplete=True, jobId="same")
+        commands.append(remove_all(t, "waiting"))
+        time.sleep(0.002)
+    older, newer = commands
+    for _ in range(2):
+        assert NEWER not in bring_back(older)
+        older = remove_all(t, "waiting")
+    assert NEWER not in bring_back(newer)
+    assert work(t, 1) == [1]
+    contains(bring_back(older), NEWER)
+
+
+@on("bullmq", "bunqueue")
+def test_an_unfinished_job_comes_back_after_a_failed_one_with_its_key(t):
+    failed = t.server.add_in_state("q", "failed", data={"n": 0}, key="k")
+    t.server.add("q", {"n": 1}, key="k")
+    command = remove_all(t, "failed", "waiting")
+    bring_back([*command, "--removed", failed])
+    assert work(t, 1) == [0]
+    bring_back(command)
+    assert work(t, 1) == [1]
+
+
+@on("bullmq", "bunqueue")
+def test_the_other_jobs_of_a_throttle_key_come_back_after_one_in_the_middle(t):
+    add_throttled(t, "waiting", "waiting", "waiting")
+    command = remove_all(t, "waiting")
+    [middle] = [row["id"] for row in copies(t.address) if row["data"] == {"n": 1}]
+    bring_back([*command, "--removed", middle])
+    t.server.release("q", "k")
+    contains(bring_back(command), "Brought back 2 jobs")
+    assert work(t, 3) == [1, 0, 2]
 
 
 @on("bullmq")

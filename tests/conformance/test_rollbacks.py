@@ -53,6 +53,46 @@ def test_an_undo_skips_a_job_whose_first_removal_was_rolled_back(t, undos):
 
 
 @on("bullmq", "bull")
+@pytest.mark.parametrize("order", [1, -1], ids=["older first", "newer first"])
+@pytest.mark.parametrize("was_back", [False, True], ids=["removed twice", "brought back in between"])
+def test_a_job_that_was_removed_before_and_after_a_rollback_comes_back_once(t, order, was_back):
+    t.server.add("q", {"v": 0})
+    roll_back = snapshot(t)
+    if was_back:
+        undo(remove_all(t))
+    before = remove_all(t)
+    roll_back()
+    first, second = [before, remove_all(t)][::order]
+    undo(first)
+    assert (undo(second, code=3), undo(second.rstrip() + " --again", code=3), waiting(t)) == ([], [], [0])
+
+
+@on("bullmq")
+def test_a_job_whose_other_copy_may_have_run_needs_again(t):
+    t.server.add("q", {"v": 0}, removeOnComplete=True)
+    roll_back = snapshot(t)
+    before = remove_all(t)
+    roll_back()
+    repeat = in_queue(t, "replay", "--change", remove_all(t).split()[-1], "--yes")
+    undo(before)
+    t.server.complete("q", t.server.take("q"))
+    contains(run(*repeat, code=3).stderr, "removed the same job too", "may have run", "--again")
+    run(*repeat, "--again")
+    assert waiting(t) == [0]
+
+
+@on("bullmq")
+def test_a_job_comes_back_if_the_rollback_has_lost_its_earlier_undo(t):
+    t.server.add("q", {"v": 0})
+    roll_back = snapshot(t)
+    before = remove_all(t)
+    undo(before)
+    roll_back()
+    undo(remove_all(t))
+    assert (undo(before.rstrip() + " --again", code=3), waiting(t)) == ([], [0])
+
+
+@on("bullmq", "bull")
 def test_again_adds_only_the_jobs_that_a_rollback_has_lost(t):
     jobs = [t.server.add("q", {"v": v}) for v in range(3)]
     output = remove_all(t)

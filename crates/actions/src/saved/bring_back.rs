@@ -1,6 +1,7 @@
 //! Adds saved jobs again, each with an ordinary add plan. Payloads stay in the file until they are sent.
 
 use super::cautions::{self, OptionChecks};
+use super::lineage::is_newer_job_back;
 use super::original_adds::OriginalAdds;
 use super::presence::{self, CountedJobs, Presence, unfinished_owner};
 use super::progress::ALREADY_BACK;
@@ -13,7 +14,9 @@ use onceover_activity::saved::{Returned, SavedJob, Selection};
 use onceover_backend::batch_checks::in_batch;
 use onceover_backend::budget::BATCH_SIZE;
 use onceover_backend::saved::Tie;
-use onceover_backend::{AddEdits, AddJob, Backend, BoxFuture, Error, ErrorKind, Guarded, Job, QueueName, Result};
+use onceover_backend::{
+    AddEdits, AddJob, Backend, BoxFuture, Error, ErrorKind, Guarded, Job, JobState, QueueName, Result,
+};
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::decision::predicted_sentences;
 use onceover_views::text::status::redundant_flow_note;
@@ -239,7 +242,7 @@ impl BringBack {
             }
             // Otherwise, the prediction is for a key that will have been released.
             if plan.prediction.decision.creates_work() {
-                self.record_prediction(backend, saved, &plan, step.predecessor.is_some()).await?;
+                self.record_prediction(copies, saved, &plan, step.predecessor.is_some()).await?;
             }
             step.losses = plan.prediction.loss_versions();
         }
@@ -339,8 +342,6 @@ impl BringBack {
         if self.is_single && is_deferred.is_some() {
             let warning = format!("The same change removed a later {later} with this key. {IS_OLDER}");
             self.warnings.add(later, saved, warning);
-        } else if self.returned.has_newer_job(saved, plan.request.job.id.as_deref()) {
-            self.warnings.add(NEWER_IS_BACK, saved, format!("{NEWER_IS_BACK} {IS_OLDER}"));
         }
         facts.accepts_adds = true;
         true
@@ -353,22 +354,33 @@ impl BringBack {
         if self.is_single || may_follow || saved.replays > 0 {
             return false;
         }
-        self.returned.has_job_of_change(saved, plan.request.job.id.as_deref())
+        let is_back = |is_failed| self.returned.has_job_of_change(saved, plan.request.job.id.as_deref(), is_failed);
+        // An undo prefers an unfinished job to a failed one.
+        is_back(false) || (saved.copy.job.state == JobState::Failed && is_back(true))
     }
 
     async fn record_prediction(
         &mut self,
-        backend: &Guarded,
+        copies: &Copies,
         saved: &SavedJob,
         plan: &AddJob,
         has_predecessor: bool,
     ) -> Result<()> {
+        let backend = copies.backend(&saved.copy.job.queue)?;
         self.prediction.get_or_insert_with(|| predicted_sentences(&plan.prediction));
         let mut earlier_job =
             if plan.prediction.held.is_none() { unfinished_owner(backend, saved).await? } else { None };
         let unchecked_id = plan.unchecked_id.as_ref().map(ToString::to_string);
         if let Some(warning) = &unchecked_id {
             self.warnings.add("unchecked ID", saved, warning);
+        }
+        // A single job is warned about a later job of its own change in any case.
+        let is_warned = self.is_single && self.superseded.contains_key(&saved.number);
+        if !is_warned
+            && !is_throttled(plan)
+            && is_newer_job_back(copies, saved, plan.request.job.id.as_deref(), &self.returned)?
+        {
+            self.warnings.add(NEWER_IS_BACK, saved, format!("{NEWER_IS_BACK} {IS_OLDER}"));
         }
         if plan.prediction.is_deferred_add_unchecked {
             self.warnings.add(adds::UNCHECKED_DEFERRED_ADD, saved, adds::UNCHECKED_DEFERRED_ADD);

@@ -3,6 +3,7 @@
 mod bring_back;
 mod cautions;
 mod erase;
+mod lineage;
 mod local;
 mod missing;
 mod original_adds;

@@ -1,8 +1,9 @@
 //! Finds out which saved jobs their server has now. A failover, a crash or a restored backup can undo a removal or an add that the server
 //! had confirmed.
 
-use super::{Copies, storage};
-use onceover_activity::saved::{Returned, SavedJob, Selection};
+use super::Copies;
+use super::lineage::{earlier_copies, is_same_job, next_copy, returned_twins};
+use onceover_activity::saved::{Returned, SavedJob};
 use onceover_backend::saved::{CopyMatch, CopyRead};
 use onceover_backend::{Backend, ErrorKind, Guarded, Job, QueueName, Result, System, hash_of};
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -12,6 +13,8 @@ pub(super) enum Presence {
     Original,
     /// The removed job had been brought back from the job with this ID, which exists.
     Earlier(String),
+    /// Another copy of the same work has come back as the job `id`. See [`returned_twins`].
+    Twin { change: String, id: String, is_on_server: bool },
     /// See [`CopyMatch::Ambiguous`].
     Ambiguous,
     /// The job that brought it back exists, with the same payload.
@@ -35,6 +38,8 @@ struct Lookups {
 pub(super) struct Found {
     /// Has no entry for a copy whose job is absent.
     pub presence: HashMap<i64, Presence>,
+    /// What applies to a copy if the server has none of its jobs.
+    missing_twins: HashMap<i64, Presence>,
     /// [`SavedJob::replays`] and [`SavedJob::replayed_as`] before the lookup.
     replays: HashMap<i64, (i64, Option<String>)>,
 }
@@ -90,6 +95,9 @@ pub(super) async fn read(
             found.presence.insert(*number, presence);
         }
     }
+    for (number, twin) in found.missing_twins.drain() {
+        found.presence.entry(number).or_insert(twin);
+    }
     Ok(found)
 }
 
@@ -121,46 +129,6 @@ pub(super) async fn unfinished_owner(backend: &Guarded, saved: &SavedJob) -> Res
     Ok(is_unfinished.then(|| id.clone()))
 }
 
-/// Returns the newest later copy that has the ID under which a job came back, and the same work.
-fn next_copy(copies: &Copies, saved: &SavedJob) -> Result<Option<SavedJob>> {
-    let Some(id) = saved.replayed_as.clone() else { return Ok(None) };
-    let job = &saved.copy.job;
-    let mut selection = Selection { id: Some(id), queues: copies.selection.queues.clone(), ..Selection::default() };
-    selection.queues.retain(|queue| queue.name == job.queue);
-    for later in copies.archive.page(&selection, i64::MAX).map_err(storage)? {
-        // A job that came back has no tie, and a copy with one could not be brought back instead.
-        if later.number > saved.number
-            && later.is_confirmed
-            && later.copy.tie.is_none()
-            && is_same_job(&later.copy.job, job, saved.replay_added_at)
-        {
-            return Ok(Some(later));
-        }
-    }
-    Ok(None)
-}
-
-/// Returns whether a job with the right ID can be the one that brought `saved` back, which was created at `added_at` if that is known.
-pub(super) fn is_same_job(found: &Job, saved: &Job, added_at: Option<i64>) -> bool {
-    let has_other_time = added_at.zip(found.added_at).is_some_and(|(recorded, found)| recorded != found);
-    !has_other_time && found.may_have_work_of(saved)
-}
-
-/// Returns the copy from which the job of `saved` had been brought back.
-fn previous_copy(copies: &Copies, saved: &SavedJob, returned: &Returned) -> Result<Option<SavedJob>> {
-    let job = &saved.copy.job;
-    for &number in returned.with_id_of(job).iter().rev().filter(|number| **number < saved.number) {
-        let selection =
-            Selection { number: Some(number), queues: copies.selection.queues.clone(), ..Selection::default() };
-        if let Some(earlier) = copies.archive.page(&selection, i64::MAX).map_err(storage)?.pop()
-            && is_same_job(job, &earlier.copy.job, earlier.replay_added_at)
-        {
-            return Ok(Some(earlier));
-        }
-    }
-    Ok(None)
-}
-
 fn lookups(
     copies: &Copies,
     numbers: &[i64],
@@ -189,13 +157,20 @@ fn lookups(
             lookups.jobs.push(job);
             lookups.meanings.push((number, Presence::Original));
         }
-        let mut later = saved;
-        while let Some(earlier) = previous_copy(copies, &later, returned)? {
-            if needs_check(&earlier) {
-                lookups.jobs.push(on_server(&earlier.copy.job));
-                lookups.meanings.push((number, Presence::Earlier(earlier.copy.job.id.clone())));
+        let earlier = earlier_copies(copies, &saved, returned)?;
+        for earlier in earlier.iter().filter(|earlier| needs_check(earlier)) {
+            lookups.jobs.push(on_server(&earlier.copy.job));
+            lookups.meanings.push((number, Presence::Earlier(earlier.copy.job.id.clone())));
+        }
+        for twin in returned_twins(copies, &saved, &earlier, returned)? {
+            let id = twin.replayed_as.clone().unwrap_or_default();
+            let presence = |is_on_server| Presence::Twin { change: twin.change.clone(), id: id.clone(), is_on_server };
+            lookups.jobs.push(Job { id: id.clone(), added_at: twin.replay_added_at, ..on_server(&twin.copy.job) });
+            lookups.meanings.push((number, presence(true)));
+            // Otherwise, the twin's job was lost in the rollback that let this job be removed.
+            if twin.replay_added_at.is_none() || twin.replay_added_at > saved.copy.job.removed_at {
+                found.missing_twins.insert(number, presence(false));
             }
-            later = earlier;
         }
     }
     Ok(queues)
@@ -208,7 +183,7 @@ fn compare(backend: &Guarded, wanted: &Job, read: CopyRead, meaning: Presence) -
         Err(error) if matches!(error.kind, ErrorKind::Unreachable | ErrorKind::ServerChanged) => return Err(error),
         Err(error) => return Ok(Some(Presence::Unknown(error.message))),
     };
-    if matches!(meaning, Presence::BroughtBack) {
+    if matches!(meaning, Presence::BroughtBack | Presence::Twin { .. }) {
         // Another job can have reused the ID.
         let has_other_key = matches!((&current.job.key, &wanted.key), (Some(key), Some(saved)) if key != saved);
         return Ok((is_same_job(&current.job, wanted, wanted.added_at) && !has_other_key).then_some(meaning));

@@ -22,6 +22,10 @@ enum Kind {
     Original,
     /// See [`Presence::Earlier`].
     Earlier,
+    /// See [`Presence::Twin`].
+    Twin,
+    /// The same, but the twin's job was not found.
+    MissingTwin,
     /// See [`Presence::Ambiguous`].
     Ambiguous,
     /// The removal was not confirmed, and the lookup of the job has failed.
@@ -69,6 +73,14 @@ impl Repetition {
                 );
                 (Kind::Earlier, reason)
             }
+            (Some(Presence::Twin { change, id, is_on_server }), _) => {
+                let reason = format!(
+                    "Change {} removed the same job too, and its copy was brought back as job {}.",
+                    code(change),
+                    code(id)
+                );
+                (if *is_on_server { Kind::Twin } else { Kind::MissingTwin }, reason)
+            }
             // With a custom ID, the add's own prediction names the other job.
             (Some(Presence::Ambiguous), None) if request.job.id.is_none() => (Kind::Ambiguous, AMBIGUOUS.to_owned()),
             (Some(Presence::Unknown(cause)), None) if !saved.is_confirmed => {
@@ -106,12 +118,13 @@ impl Repetition {
             Kind::RemovedAgain | Kind::BackAgain => false,
             Kind::Original
             | Kind::Earlier
+            | Kind::Twin
             | Kind::Unchecked
             | Kind::Deferred
             | Kind::BroughtBack
             | Kind::Logged
             | Kind::Sent => is_single,
-            Kind::Ambiguous | Kind::Missing | Kind::Replayed => true,
+            Kind::Ambiguous | Kind::Missing | Kind::MissingTwin | Kind::Replayed => true,
         }
     }
 
@@ -122,7 +135,7 @@ impl Repetition {
 
     /// Explains the risk of adding the job anyway.
     pub fn warning(&self, saved: &SavedJob, is_single: bool) -> String {
-        if !matches!(self.kind, Kind::Missing) {
+        if !matches!(self.kind, Kind::Missing | Kind::MissingTwin) {
             return format!("{} Its work may run twice.", self.reason);
         }
         let mut warning = format!(
@@ -150,7 +163,7 @@ impl Repetition {
                 only_that_job(saved)
             ),
             Kind::Ambiguous => "If it is a different job, use `onceoverd replay` with `--again`.",
-            Kind::Missing => &format!(
+            Kind::Missing | Kind::MissingTwin => &format!(
                 "{}, so it may have run. If it was lost in a failover or restart instead, use `onceoverd replay` with `--again`, \
                  which also repeats any such job that has run or was edited.",
                 text::MISSING
@@ -158,7 +171,7 @@ impl Repetition {
             Kind::RemovedAgain => "If the job is still needed, use the later copy.",
             Kind::BackAgain => "If that job was lost, use the later copy with `--again`.",
             _ if is_single => "To add it a second time, use `onceoverd replay` with `--again`.",
-            Kind::Original | Kind::Earlier | Kind::Replayed | Kind::Logged => {
+            Kind::Original | Kind::Earlier | Kind::Twin | Kind::Replayed | Kind::Logged => {
                 &format!("To add it anyway, {}.", only_that_job(saved))
             }
             Kind::BroughtBack => return self.reason.clone(),

@@ -17,7 +17,7 @@ pub(super) struct Reservations {
 /// The copies with one key that are planned, or are already back.
 #[derive(Default)]
 struct Holder {
-    /// The number of the last of them.
+    /// The number of the last one that is planned, or else of the last one that is back.
     number: i64,
     is_planned: bool,
     /// When the newest of their jobs was originally added.
@@ -45,7 +45,10 @@ impl Reservations {
             && saved.replayed_as.is_some()
         {
             let holder = self.keys.entry(key.clone()).or_default();
-            holder.number = saved.number;
+            // A planned job takes the key after any job that is already back.
+            if !holder.is_planned {
+                holder.number = saved.number;
+            }
             holder.added_at = holder.added_at.max(saved.copy.job.added_at);
             holder.back = Some(saved.number);
         }

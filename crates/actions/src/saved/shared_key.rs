@@ -1,6 +1,6 @@
 //! Passes a throttle key from a job that has come back to the next job of its change.
 
-use super::presence::is_same_job;
+use super::lineage::is_same_job;
 use onceover_activity::saved::SavedJob;
 use onceover_backend::{Backend, Guarded, Key, Outcome, Result};
 

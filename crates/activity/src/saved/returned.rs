@@ -3,6 +3,7 @@
 use super::unconfirmed::STATUS;
 use super::{Archive, SavedJob, Selection};
 use onceover_backend::{Job, QueueName, hash_of};
+use rusqlite::Row;
 use std::collections::{HashMap, HashSet};
 
 const CUSTOM_ID: &str = "CASE WHEN json_valid(options) THEN nullif(CAST(options ->> 'jobId' AS TEXT), '') END";
@@ -18,36 +19,59 @@ fn queue_names(selection: &Selection) -> HashMap<i64, &QueueName> {
     selection.queues.iter().map(|queue| (queue.number, &queue.name)).collect()
 }
 
-/// The copies that have come back, or may have.
+/// The copies that have come back, or may have. Lists of their numbers start with the oldest.
 #[derive(Default)]
 pub struct Returned {
-    /// The hashes of their keys and custom IDs, each together with its copy's change.
+    /// Their keys and custom IDs, each hashed together with its copy's change and with whether its job had failed.
     by_change: HashSet<u64>,
-    /// For each key and custom ID, when its newest job was originally added.
-    added_at: HashMap<u64, i64>,
-    /// The numbers of the copies, by the hash of the queue and the ID of their new job.
-    numbers: HashMap<u64, Vec<i64>>,
+    by_identity: HashMap<u64, Vec<i64>>,
+    /// By the hash of the queue and the ID of the new job.
+    by_new_id: HashMap<u64, Vec<i64>>,
+    /// By the hash of the queue, the ID and the creation time of the removed job.
+    by_removed_job: HashMap<u64, Vec<i64>>,
 }
 
 impl Returned {
-    /// Returns the numbers of the copies that have come back with this job's ID, oldest first.
-    pub fn with_id_of(&self, job: &Job) -> &[i64] {
-        self.numbers.get(&hash_of(&(Some(&job.queue), &job.id))).map_or(&[], Vec::as_slice)
+    /// Returns the copies that have come back with this job's ID.
+    pub fn with_new_id_of(&self, job: &Job) -> &[i64] {
+        self.by_new_id.get(&hash_of(&(Some(&job.queue), &job.id))).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns whether the copy's change has already brought back a job with its key or custom ID.
-    pub fn has_job_of_change(&self, saved: &SavedJob, custom_id: Option<&str>) -> bool {
-        let job = &saved.copy.job;
-        let identities = identities(Some(&job.queue), job.key.as_deref(), custom_id);
-        identities.iter().any(|identity| self.by_change.contains(&hash_of(&(identity, &saved.change))))
+    /// Returns the copies of a job with this one's ID and creation time that have come back.
+    pub fn copies_of(&self, job: &Job) -> &[i64] {
+        self.by_removed_job.get(&hash_of(&(Some(&job.queue), &job.id, job.added_at))).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns whether a job with the copy's key or custom ID, and with a later original add, has come back.
-    pub fn has_newer_job(&self, saved: &SavedJob, custom_id: Option<&str>) -> bool {
-        let job = &saved.copy.job;
-        let Some(added_at) = job.added_at else { return false };
+    /// Returns the copies that have come back with this job's key, and those with the custom ID.
+    pub fn with_identity_of(&self, job: &Job, custom_id: Option<&str>) -> Vec<&[i64]> {
         let identities = identities(Some(&job.queue), job.key.as_deref(), custom_id);
-        identities.iter().any(|identity| self.added_at.get(identity).is_some_and(|newest| *newest > added_at))
+        identities.iter().filter_map(|identity| self.by_identity.get(identity)).map(Vec::as_slice).collect()
+    }
+
+    /// Returns whether a job of the copy's change with its key or custom ID has come back, among the failed or the unfinished ones.
+    pub fn has_job_of_change(&self, saved: &SavedJob, custom_id: Option<&str>, is_failed: bool) -> bool {
+        let job = &saved.copy.job;
+        let identities = identities(Some(&job.queue), job.key.as_deref(), custom_id);
+        identities.iter().any(|identity| self.by_change.contains(&hash_of(&(identity, &saved.change, is_failed))))
+    }
+
+    fn record(&mut self, queue: Option<&QueueName>, row: &Row<'_>) -> rusqlite::Result<()> {
+        let number: i64 = row.get("number")?;
+        let change: String = row.get("change")?;
+        let key: Option<String> = row.get("key")?;
+        let custom_id: Option<String> = row.get("custom_id")?;
+        let is_failed: bool = row.get("is_failed")?;
+        let identities = identities(queue, key.as_deref(), custom_id.as_deref());
+        self.by_change.extend(identities.iter().map(|identity| hash_of(&(identity, &change, is_failed))));
+        let Some(new_id) = row.get::<_, Option<String>>("replayed_as")? else { return Ok(()) };
+        for identity in identities {
+            self.by_identity.entry(identity).or_default().push(number);
+        }
+        self.by_new_id.entry(hash_of(&(queue, &new_id))).or_default().push(number);
+        let id: String = row.get("id")?;
+        let added_at: Option<i64> = row.get("added_at")?;
+        self.by_removed_job.entry(hash_of(&(queue, &id, added_at))).or_default().push(number);
+        Ok(())
     }
 }
 
@@ -56,8 +80,8 @@ impl Archive {
     pub fn returned(&self, selection: &Selection) -> Result<Returned, String> {
         let names = queue_names(selection);
         let query = format!(
-            "SELECT change, queue, key, {CUSTOM_ID}, added_at, replayed_as, number FROM jobs NOT INDEXED
-             WHERE replays > 0 AND queue IN ({}) ORDER BY number",
+            "SELECT queue, number, change, id, added_at, key, {CUSTOM_ID} AS custom_id, state = 'failed' AS is_failed, replayed_as
+             FROM jobs NOT INDEXED WHERE replays > 0 AND queue IN ({}) ORDER BY number",
             selection.queue_numbers()
         );
         self.store.read(|connection| {
@@ -65,22 +89,7 @@ impl Archive {
             let mut rows = statement.query([])?;
             let mut returned = Returned::default();
             while let Some(row) = rows.next()? {
-                let change: String = row.get(0)?;
-                let key: Option<String> = row.get(2)?;
-                let custom_id: Option<String> = row.get(3)?;
-                let added_at: Option<i64> = row.get(4)?;
-                let new_id: Option<String> = row.get(5)?;
-                let queue = names.get(&row.get(1)?).copied();
-                if let Some(id) = &new_id {
-                    returned.numbers.entry(hash_of(&(queue, id))).or_default().push(row.get(6)?);
-                }
-                for identity in identities(queue, key.as_deref(), custom_id.as_deref()) {
-                    returned.by_change.insert(hash_of(&(identity, &change)));
-                    if let Some(added_at) = added_at.filter(|_| new_id.is_some()) {
-                        let newest = returned.added_at.entry(identity).or_insert(added_at);
-                        *newest = added_at.max(*newest);
-                    }
-                }
+                returned.record(names.get(&row.get("queue")?).copied(), row)?;
             }
             Ok(returned)
         })

@@ -85,20 +85,24 @@ impl KeyPages {
         Ok(true)
     }
 
+    async fn put_certain_owners_first(&mut self) -> Result<(), Error> {
+        let is_uncertain = |row: &Row| row.job.key.is_some() && !postgres::is_certain_owner(row);
+        if self.jobs.iter().any(is_uncertain) && postgres::is_in_use(&self.client).await? {
+            self.jobs.sort_by_key(is_uncertain);
+        }
+        Ok(())
+    }
+
     async fn look_up_keys(&mut self) -> Result<Vec<Key>, Error> {
         let mut names = HashSet::new();
         let mut lookups = Vec::new();
-        // Several jobs can have the same key, but only one holds it.
-        if self.jobs.iter().any(|row| row.job.key.is_some() && !postgres::is_certain_owner(row))
-            && postgres::is_in_use(&self.client).await?
-        {
-            self.jobs.sort_by_key(|row| !postgres::is_certain_owner(row));
-        }
+        self.put_certain_owners_first().await?;
         for row in &self.jobs {
             let Some(key) = &row.job.key else { continue };
             if postgres::has_lost_key(&self.client, row).await? {
                 continue;
             }
+            // Several jobs can have the same key, but only one holds it.
             let name = (row.job.queue.clone(), key.clone());
             if !self.returned.contains(&name) && names.insert(name) {
                 lookups.push((row, key));
