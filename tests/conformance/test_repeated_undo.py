@@ -19,6 +19,16 @@ def add_failed_with_one_key(t):
     return jobs
 
 
+def remove_two_versions(t, **options):
+    """Returns the commands that undo the removals, oldest first."""
+    commands = []
+    for number in range(2):
+        t.server.add("q", {"n": number}, removeOnComplete=True, **options)
+        commands.append(remove_all(t, "waiting"))
+        time.sleep(0.002)
+    return commands
+
+
 @on(*SERVERS)
 @pytest.mark.parametrize("first", [None, 2], ids=["whole change", "last job"])
 def test_a_repeated_undo_adds_no_second_job_with_one_key(t, first):
@@ -38,12 +48,7 @@ def test_a_repeated_undo_adds_no_second_job_with_one_key(t, first):
 @on("bullmq", "bunqueue")
 @pytest.mark.parametrize("option", ["key", "jobId"])
 def test_an_older_removal_is_not_offered_after_a_newer_job_has_come_back(t, option):
-    commands = []
-    for number in range(2):
-        t.server.add("q", {"n": number}, removeOnComplete=True, **{option: "same"})
-        commands.append(remove_all(t, "waiting"))
-        time.sleep(0.002)
-    older, newer = commands
+    older, newer = remove_two_versions(t, **{option: "same"})
     assert NEWER not in bring_back(newer)
     assert work(t, 1) == [1]
     assert "--change" not in run(*in_queue(t, "jobs", "--removed")).stderr
@@ -52,12 +57,7 @@ def test_an_older_removal_is_not_offered_after_a_newer_job_has_come_back(t, opti
 
 @on("bullmq")
 def test_a_newer_removal_is_still_offered_after_an_older_job_has_come_back(t):
-    commands = []
-    for number in range(2):
-        t.server.add("q", {"n": number}, removeOnComplete=True, jobId="same")
-        commands.append(remove_all(t, "waiting"))
-        time.sleep(0.002)
-    older, newer = commands
+    older, newer = remove_two_versions(t, jobId="same")
     assert NEWER not in bring_back(older)
     assert work(t, 1) == [0]
     contains(run(*in_queue(t, "jobs", "--removed")).stderr, newer[-2])
@@ -66,12 +66,7 @@ def test_a_newer_removal_is_still_offered_after_an_older_job_has_come_back(t):
 
 @on("bullmq", "bunqueue")
 def test_a_job_keeps_the_age_of_its_original_add(t):
-    commands = []
-    for number in range(2):
-        t.server.add("q", {"n": number}, removeOnComplete=True, jobId="same")
-        commands.append(remove_all(t, "waiting"))
-        time.sleep(0.002)
-    older, newer = commands
+    older, newer = remove_two_versions(t, jobId="same")
     for _ in range(2):
         assert NEWER not in bring_back(older)
         older = remove_all(t, "waiting")

@@ -4,6 +4,7 @@ import re
 import pytest
 
 from conformance.drivers import HOUR, TOKEN
+from conformance.test_copy_matches import query
 from conformance.test_saved_jobs import copies, in_queue, on, rows, run, undo
 from kit.assertions import contains
 from kit.proxy import Relay
@@ -79,6 +80,38 @@ def test_a_job_whose_other_copy_may_have_run_needs_again(t):
     contains(run(*repeat, code=3).stderr, "removed the same job too", "may have run", "--again")
     run(*repeat, "--again")
     assert waiting(t) == [0]
+
+
+@on("bullmq")
+def test_again_skips_a_job_that_may_be_back_even_if_its_other_copy_is_missing(t):
+    t.server.add("q", {"v": 0}, removeOnComplete=True)
+    roll_back = snapshot(t)
+    before = remove_all(t)
+    roll_back()
+    change = remove_all(t).split()[-1]
+    undo(before)
+    t.server.complete("q", t.server.take("q"))
+    query(f"UPDATE jobs SET replays = 1 WHERE change = '{change}'")
+    contains(run(*in_queue(t, "replay", "--change", change, "--again", "--yes"), code=3).stderr, "that add was not confirmed")
+    assert waiting(t) == []
+
+
+@on("bullmq")
+def test_a_copy_is_not_called_lost_while_the_server_has_its_other_copy(t):
+    def notes():
+        query("UPDATE queues SET ids = ''")
+        shown = run(*in_queue(t, "jobs", "--removed", "--id", job, "--change", before.split()[-1]))
+        return shown.stdout + shown.stderr
+
+    job = t.server.add("q", {"v": 0})
+    roll_back = snapshot(t)
+    before = remove_all(t)
+    undo(before)
+    roll_back()
+    after = remove_all(t)
+    contains(notes(), "no longer has that job")
+    undo(after.rstrip() + " --same-server")
+    assert "no longer has that job" not in notes()
 
 
 @on("bullmq")

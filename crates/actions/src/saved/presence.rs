@@ -1,8 +1,8 @@
 //! Finds out which saved jobs their server has now. A failover, a crash or a restored backup can undo a removal or an add that the server
 //! had confirmed.
 
-use super::Copies;
 use super::lineage::{earlier_copies, is_same_job, next_copy, returned_twins};
+use super::{Copies, storage};
 use onceover_activity::saved::{Returned, SavedJob};
 use onceover_backend::saved::{CopyMatch, CopyRead};
 use onceover_backend::{Backend, ErrorKind, Guarded, Job, QueueName, Result, System, hash_of};
@@ -38,7 +38,7 @@ struct Lookups {
 pub(super) struct Found {
     /// Has no entry for a copy whose job is absent.
     pub presence: HashMap<i64, Presence>,
-    /// What applies to a copy if the server has none of its jobs.
+    /// What applies to a copy that was never added itself, if the server has none of its jobs.
     missing_twins: HashMap<i64, Presence>,
     /// [`SavedJob::replays`] and [`SavedJob::replayed_as`] before the lookup.
     replays: HashMap<i64, (i64, Option<String>)>,
@@ -101,12 +101,13 @@ pub(super) async fn read(
     Ok(found)
 }
 
-/// Returns whether a copy has come back as a job that neither the server nor a later copy has now.
+/// Returns whether a copy has come back as a job whose work neither the server nor a later copy has now.
 pub(super) async fn is_missing(copies: &Copies, saved: &SavedJob) -> Result<bool> {
     if saved.replayed_as.is_none() || saved.was_deferred() {
         return Ok(false);
     }
-    let found = read(copies, &[saved.number], &Returned::default(), &mut CountedJobs::default()).await?;
+    let returned = copies.archive.returned(&copies.selection).map_err(storage)?;
+    let found = read(copies, &[saved.number], &returned, &mut CountedJobs::default()).await?;
     Ok(!found.presence.contains_key(&saved.number))
 }
 
@@ -168,7 +169,8 @@ fn lookups(
             lookups.jobs.push(Job { id: id.clone(), added_at: twin.replay_added_at, ..on_server(&twin.copy.job) });
             lookups.meanings.push((number, presence(true)));
             // Otherwise, the twin's job was lost in the rollback that let this job be removed.
-            if twin.replay_added_at.is_none() || twin.replay_added_at > saved.copy.job.removed_at {
+            let may_have_run = twin.replay_added_at.is_none() || twin.replay_added_at > saved.copy.job.removed_at;
+            if may_have_run && saved.replays == 0 {
                 found.missing_twins.insert(number, presence(false));
             }
         }

@@ -73,7 +73,7 @@ impl Repetition {
                 );
                 (Kind::Earlier, reason)
             }
-            (Some(Presence::Twin { change, id, is_on_server }), _) => {
+            (Some(Presence::Twin { change, id, is_on_server }), reason) if *is_on_server || reason.is_none() => {
                 let reason = format!(
                     "Change {} removed the same job too, and its copy was brought back as job {}.",
                     code(change),
