@@ -171,7 +171,7 @@ EXTENDED = [
           + files("conformance", "indirect_losses reverted_edits tied_jobs saved_format promised_copies group_removal missing_copies replayed_flows")
           + files("conformance", "exact_numbers older_payloads numeric_keys restricted_redis old_bunqueue new_bunqueue deferred_adds deferred_ids")
           + files("conformance", "rejected_adds failing_servers mcp_undo erase_errors incomplete_undo superseded restored_work selected_jobs")
-          + files("conformance", "group_order repeated_undo") + files("attach", "removed_tab")),
+          + files("conformance", "group_order repeated_undo shared_keys scripted_undo") + files("attach", "removed_tab")),
     Stage("previews", "Previews name every effect that random programs show, and keep their promises", ["previews"]),
     Stage("agreement", "The UI, a connection, commands, MCP and REST report the same facts about random programs", ["agreement"]),
     Stage("verdicts", "The checks pass random programs whose work finishes, fail the others, and print fixes that work", ["verdicts"]),

@@ -13,7 +13,7 @@ def test_the_wrong_queue_is_cleaned_and_brought_back(stage, redis, bullmq):
     stage.click("queues.actions")
     stage.click("queues.clean")
     stage.click("queues.clean.state.waiting")
-    expect(stage.at("saved.note")).to_contain_text("A copy of 3 jobs will be kept")
+    expect(stage.at("saved.note")).to_contain_text("Copies of 3 jobs will be kept")
     expect(stage.at("queues.clean.state.prioritized")).to_have_count(0)
     stage.click("queues.clean.dialog.confirm")
     stage.at("queues.clean.dialog").wait_for(state="detached")

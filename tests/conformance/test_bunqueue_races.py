@@ -36,10 +36,10 @@ def add_through(t, hook, code=0):
 def test_the_job_has_the_same_options_and_no_placeholder_remains(t, options, is_held):
     first = replace(t, "first", priority=3, **options)
     add = stored(t, first)
-    output = run(*in_queue(t, "remove", first, "--yes")).stderr
+    run(*in_queue(t, "remove", first, "--yes"))
     if is_held:
         replace(t, "second")
-    [back] = undo(output)
+    [back] = rows(*in_queue(t, "replay", "--removed", first, "--yes"))
     assert (back["decision"], stored(t, back["job"])) == ("replaced" if is_held else "created", add)
     assert (payloads(t), t.server.owner("q", "k")) == (["first"], back["job"])
 

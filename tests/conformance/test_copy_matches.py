@@ -103,7 +103,7 @@ def test_an_unchanged_job_matches_its_copy_whatever_its_values(t):
     values = [1.0, -0.0, 0.1 + 0.2, 1e300, float("nan"), 2.0**63, b"\xff", msgpack.Timestamp(1, 0), "caf\ufffd", {"b": 1, "a": None}]
     for value in values:
         t.server.add("q", {"v": value}, delay=HOUR, backoff={"type": "fixed", "delay": 1500.0})
-    contains(run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes")).stderr, f"Saved a copy of {len(values)} jobs")
+    contains(run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes")).stderr, f"Saved copies of {len(values)} jobs")
 
 
 @on("bullmq", "bull")

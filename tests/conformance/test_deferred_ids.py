@@ -313,10 +313,10 @@ def test_a_deferred_add_is_found_among_many_queues(t):
 @on("onceover")
 def test_the_preview_of_an_undo_skips_the_second_job_with_one_id(t):
     t.server.add("q", jobId="next", uniqueKey="k", dedup={"keepLastIfActive": True})
-    removal = run(*in_queue(t, "remove", "next", "--yes")).stderr
+    run(*in_queue(t, "remove", "next", "--yes"))
     t.server.add_in_state("q", "failed", data={"n": "failed"}, jobId="next")
     defer(t)
-    undo(removal)
+    run(*in_queue(t, "replay", "--removed", "next", "--yes"))
     change = next(row["saved"]["change"] for row in copies(t.address) if row["id"] == "deferred:k")
     contains(run(*in_queue(t, "replay", "--change", change), code=1).stderr, "An earlier job of this change has the same ID", "Bring back 1 job?")
 

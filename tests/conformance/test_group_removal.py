@@ -27,7 +27,7 @@ def test_a_removal_takes_fewer_round_trips_than_it_has_jobs(t):
     add_jobs(t, 200)
     requests = []
     t.proxy.on_request = requests.append
-    contains(run(*in_queue(t, *REMOVE, "--yes")).stderr, "Saved a copy of 200 jobs")
+    contains(run(*in_queue(t, *REMOVE, "--yes")).stderr, "Saved copies of 200 jobs")
     assert len(requests) < 150
     assert payloads(t) == []
 

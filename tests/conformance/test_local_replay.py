@@ -1,6 +1,7 @@
 """A replay on the local broker says how it affects the work that is already there."""
 from types import SimpleNamespace
 
+import msgpack
 import pytest
 
 from attach.servers import Program
@@ -20,14 +21,14 @@ def node(broker):
 
 @pytest.fixture(params=["cli", "ui"])
 def replay(request, t):
-    """A function that replays a job locally, and returns the preview, or the error if one is expected."""
-    def with_cli(job, is_refused=False):
-        return " ".join(run(*in_queue(t, "replay", job, "--local", "--local-port", t.host.port, "--yes"), code=int(is_refused)).stderr.split())
+    """A function that replays a job locally, and returns the preview, or the error if the exit code is not 0."""
+    def with_cli(job, code=0):
+        return " ".join(run(*in_queue(t, "replay", job, "--local", "--local-port", t.host.port, "--yes"), code=code).stderr.split())
 
-    def with_ui(job, is_refused=False):
+    def with_ui(job, code=0):
         if not t.at:
             t.connect()
-        if is_refused:
+        if code:
             with pytest.raises(Refused) as refused:
                 t.rpc("replayLocallyPreview", id=t.id(job))
             return refused.value.message
@@ -58,7 +59,7 @@ def test_a_local_queue_of_the_other_library_is_named(t, node, replay):
     is_bull = t.server.package == "bull4"
     job = t.server.add("q")
     node.ask("send", "bullmq6" if is_bull else "bull4", "bull", "q", data={})
-    contains(replay(job, is_refused=not is_bull), "The job comes from", "bliterate the local queue")
+    contains(replay(job, code=0 if is_bull else 1), "The job comes from", "bliterate the local queue")
     assert t.host.rpc({"type": "obliterateQueue", "queue": "q@bullmq"})["ok"]
     # The second replay finds the queue that the first has created.
     assert "comes from" not in replay(job) + replay(job)
@@ -90,4 +91,33 @@ def test_the_ui_does_not_send_a_job_to_its_own_broker(broker, queue, scheme):
 @on("bunqueue")
 def test_a_taken_id_names_the_queue_that_has_it(t, replay):
     run("add", "--port", t.host.port, "other", "--job-id", "x", "--data", "{}", "--yes")
-    contains(replay(t.server.add("q", jobId="x"), is_refused=True), "already has job `x` in `other`")
+    contains(replay(t.server.add("q", jobId="x"), code=3), "a job with the ID `x`, in `other`", "Remove that job first")
+    run("remove", "--port", t.host.port, "--queue", "other", "x", "--yes")
+    replay("x")
+    assert [(row["queue"], row["id"]) for row in rows("jobs", "--port", t.host.port)] == [("q", "x")]
+
+
+@on("bullmq", "bunqueue")
+def test_a_held_key_can_be_released_as_advised(t):
+    command = in_queue(t, "replay", t.server.add("q", key="k"), "--local", "--local-port", t.host.port, "--yes")
+    assert "release its key" not in run(*command).stderr
+    contains(run(*command, code=3).stderr, "release its key on the local broker")
+    run("release", "--port", t.host.port, "--queue", "q", "k", "--yes")
+    run(*command)
+
+
+@on("bunqueue")
+@pytest.mark.parametrize("value", [None, msgpack.ExtType(0, b"\0")], ids=["null", "undefined"])
+def test_a_payload_that_the_local_broker_converts_gets_a_warning(t, replay, value):
+    is_warned = "local broker converts" in replay(t.server.add("q", {"a": value}))
+    [job] = rows("jobs", "--port", t.host.port)
+    assert is_warned == ("a" not in job["data"]) == (value is not None)
+
+
+@on("bullmq")
+def test_a_removed_jobs_id_leads_to_its_copy(t):
+    job = t.server.add("q")
+    run(*in_queue(t, "remove", job, "--yes"))
+    local = ["--local", "--local-port", t.host.port, "--yes"]
+    contains(" ".join(run(*in_queue(t, "replay", job, *local), code=3).stderr.split()), "put --removed before the ID")
+    run(*in_queue(t, "replay", "--removed", job, *local))

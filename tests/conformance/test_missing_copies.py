@@ -24,7 +24,7 @@ def explanations(broker, address, queue, change, at=None):
     page = broker.rpc({"type": "jobs", "removed": "only", "change": change, "queue": queue, "limit": 10, "at": at})
     with Mcp("mcp", address, "--allow-changes") as mcp:
         tool = mcp.call("replay_add", queue=queue, change=change)[1]
-    listed = run("jobs", address, *selection, "--removed").stderr
+    listed = run("jobs", address, *selection, "--removed", code=3).stderr
     return [run("replay", address, *selection, "--yes", code=3).stderr, listed, tool, page["missingCopies"]]
 
 
@@ -66,7 +66,7 @@ def test_copies_follow_a_moved_server_only_for_a_named_change(t):
         successor.add("q")
         selection = [successor.address(), "--queue", "q", "--change", change]
         contains(run("replay", *selection, "--yes", code=3).stderr, f":{t.proxy.port}`", "pass `--same-server`")
-        assert rows("jobs", *selection, "--removed") == []
+        assert rows("jobs", *selection, "--removed", code=3) == []
         contains(run("jobs", successor.address(), "--removed").stderr, f":{t.proxy.port}`", "`--change ID --same-server`")
         successor.add("other")
         assert "another address" not in run("jobs", successor.address(), "--queue", "other", "--removed").stderr

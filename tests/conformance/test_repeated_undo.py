@@ -11,10 +11,11 @@ pytestmark = pytest.mark.usefixtures("shared_files")
 NEWER = "A newer job with the same key or ID has already been brought back"
 
 
-def add_failed_with_one_key(t):
+def add_with_one_key(t, state="failed"):
     jobs = []
     for number in range(3):
-        jobs.append(t.server.add_in_state("q", "failed", data={"n": number}, key="k"))
+        jobs.append(t.server.add_in_state("q", state, data={"n": number}, key="k"))
+        t.server.release("q", "k")
         time.sleep(0.002)
     return jobs
 
@@ -30,16 +31,16 @@ def remove_two_versions(t, **options):
 
 
 @on(*SERVERS)
-@pytest.mark.parametrize("first", [None, 2], ids=["whole change", "last job"])
-def test_a_repeated_undo_adds_no_second_job_with_one_key(t, first):
-    jobs = add_failed_with_one_key(t)
-    command = remove_all(t, "failed")
+@pytest.mark.parametrize(("state", "first", "expected"), [("failed", None, 2), ("failed", 0, 0), ("waiting", None, 0)])
+def test_a_repeated_undo_adds_no_second_job_with_one_key(t, state, first, expected):
+    jobs = add_with_one_key(t, state)
+    command = remove_all(t, state)
     if first is None:
         bring_back(command, code=3)
     else:
         bring_back([*command, "--removed", jobs[first]])
-    assert work(t, 1) == [first or 0]
-    contains(bring_back(command, code=3), "Skipped 2 jobs", "bring it back on its own")
+    assert work(t, 1) == [expected]
+    contains(bring_back(command, code=3), "No job can be brought back", "bring it back on its own")
     assert work(t, 0) == []
     bring_back([*command, "--removed", jobs[1]])
     assert work(t, 1) == [1]

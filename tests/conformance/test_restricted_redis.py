@@ -31,7 +31,7 @@ def test_a_full_redis_sends_copies_in_slices(t, command):
         assert t.proxy.largest < 20_000
     finally:
         t.server.redis("CONFIG", "SET", "maxmemory", 0)
-    contains(output, "A copy of 3 jobs will be kept")
+    contains(output, "Copies of 3 jobs will be kept")
     undo(output)
     assert waiting_payloads(t) == payloads
 

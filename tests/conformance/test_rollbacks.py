@@ -180,7 +180,8 @@ def test_a_reused_id_stands_for_the_copy_that_got_it_last(t, is_removed_again):
     if is_removed_again:
         undo(remove_all(t))
         run(*in_queue(t, "jobs", "--removed", "--erase", "--id", first_lost, "--yes"))
-    assert [row["id"] for row in rows(*in_queue(t, "replay", "--change", change, "--again", "--yes"))] == [jobs[0], jobs[2]]
+    results = rows(*in_queue(t, "replay", "--change", change, "--again", "--yes"))
+    assert [row["id"] for row in results if row["decision"] != "skipped"] == [jobs[0], jobs[2]]
 
 
 @on("bullmq", "bull")
@@ -198,8 +199,7 @@ def test_a_programs_job_with_the_same_id_and_payload_does_not_stand_for_a_lost_o
 @on("bullmq")
 def test_a_lost_job_that_had_replaced_another_is_recognized(t):
     t.server.add("q", {"v": 0}, key="k", replace=True, delay=HOUR)
-    output = run(*in_queue(t, "remove", "--all", "--state", "delayed", "--yes")).stderr
-    t.server.add("q", {"v": 1}, key="k", replace=True, delay=HOUR)
+    output = run(*in_queue(t, "add", "--data", '{"v": 1}', "--key", "k", "--replace", "--delay", "1h", "--yes")).stderr
     roll_back = snapshot(t)
     [lost] = undo(output)
     roll_back()
@@ -246,7 +246,7 @@ def test_an_undo_skips_a_job_whose_removal_a_broker_has_lost(t):
 
     with Relay(t.server.port, lose_removal) as relay:
         output = run("remove", relay.url, "--queue", "q", "--all", "--state", "waiting", "--yes", AUTH_TOKENS=TOKEN).stderr
-        contains(output, "Saved a copy of 2 jobs")
+        contains(output, "Saved copies of 2 jobs")
         assert [row["id"] for row in undo(output)] == [removed]
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from conformance.drivers import HOUR
-from conformance.test_saved_jobs import copies, in_queue, on, run, undo
+from conformance.test_saved_jobs import copies, in_queue, on, rows, run, undo
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
 # Build 6461496c wrote this file when it removed one BullMQ job from 127.0.0.1:26379.
@@ -22,6 +22,8 @@ FORMAT_2 = Path(__file__).with_name("saved-jobs-format-2.sqlite")
 FORMAT_3 = Path(__file__).with_name("saved-jobs-format-3.sqlite")
 # One waiting BullMQ job was removed from 127.0.0.1:26379.
 FORMAT_4 = Path(__file__).with_name("saved-jobs-format-4.sqlite")
+# Two waiting BullMQ jobs with one key, a TTL and `replace` were removed from there.
+FORMAT_5 = Path(__file__).with_name("saved-jobs-format-5.sqlite")
 
 
 @on("bullmq", "bull")
@@ -83,3 +85,12 @@ def test_format_4_has_no_count_of_stalls(t):
     install(t, FORMAT_4)
     assert "stalled" not in run(*in_queue(t, "replay", "--removed", "1", "--same-server", "--yes")).stderr
     assert t.server.data("q", t.server.take("q")) == {"to": "ada"}
+
+
+@on("bullmq")
+def test_format_5_does_not_show_that_debounced_jobs_were_queued_together(t):
+    install(t, FORMAT_5)
+    saved = copies(t.address)
+    assert [copy["data"] for copy in saved] == [{"n": 1}, {"n": 0}]
+    run(*in_queue(t, "replay", "--change", saved[0]["saved"]["change"], "--same-server", "--yes"), code=3)
+    assert [job["data"] for job in rows(*in_queue(t, "jobs"))] == [{"n": 1}]

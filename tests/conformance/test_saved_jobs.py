@@ -55,9 +55,10 @@ def copies(address):
 
 
 def undo(output, **options):
-    """Runs the command that a removal has printed."""
+    """Runs the command that a removal has printed, and returns its adds."""
     command = shlex.split(re.search(r"onceoverd (replay .*--change.*)", output)[1])
-    return rows(*command, "--yes", AUTH_TOKENS=TOKEN, REDISCLI_AUTH=TOKEN, **options)
+    results = rows(*command, "--yes", AUTH_TOKENS=TOKEN, REDISCLI_AUTH=TOKEN, **options)
+    return [row for row in results if row["decision"] != "skipped"]
 
 
 def stored(t, job):
@@ -81,7 +82,7 @@ def test_jobs_come_back_with_their_bytes_order_and_due_times(t):
     before = {job: stored(t, job) for job in [*waiting, delayed]}
     [due] = rows(*in_queue(t, "jobs", "--state", "delayed"))
     output = run(*in_queue(t, "remove", "--all", "--state", "waiting", "--state", "delayed", "--yes")).stderr
-    contains(output, "A copy of 13 jobs will be kept")
+    contains(output, "Copies of 13 jobs will be kept")
     added = {row["id"]: row["job"] for row in undo(output)}
     assert {old: stored(t, new) for old, new in added.items()} == before
     assert undo(output, code=3) == []
@@ -379,10 +380,13 @@ def test_a_replace_says_what_its_undo_needs(t, replace):
 
 
 @on("bunqueue")
-def test_the_undo_of_several_jobs_reports_what_it_has_replaced(t):
+def test_the_undo_of_several_jobs_reports_what_it_has_replaced(t, file):
     t.server.add("q", key="k", replace=True)
     t.server.add("q")
     change = re.search(r"--change (\w+)", run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr)[1]
+    # The copies stand in for those of a recovery, whose adds can replace several jobs.
+    with contextlib.closing(sqlite3.connect(file, timeout=60)) as database, database:
+        database.execute("UPDATE jobs SET is_displaced = TRUE")
     newer = t.server.add("q", key="k")
     result = run(*in_queue(t, "replay", "--change", change, "--yes")).stderr
     contains(result, "Brought back 2 jobs. Replaced 1 other job", f"{newer}` had no `replace`")
@@ -475,6 +479,6 @@ def test_a_result_counts_the_jobs_that_cannot_come_back(t):
     plain, scheduled = (t.server.add_in_state("q", "failed") for _ in range(2))
     t.server.redis("HSET", f"bull:q:{scheduled}", "rjk", "nightly")
     output = run(*in_queue(t, "clean", "--state", "failed", "--yes")).stderr
-    contains(output, "Saved a copy of 2 jobs. 1 saved job belonged to")
+    contains(output, "Saved copies of 2 jobs. 1 saved job belonged to")
     assert [row["id"] for row in undo(output, code=3)] == [plain]
     assert rows("activity")[0]["outcome"] == "partial"

@@ -111,7 +111,9 @@ def test_no_front_end_lists_a_job_whose_removal_did_not_arrive(broker, wire, rem
     def listed():
         # The add log would list the job too.
         if remover == "ui":
-            return len(run("jobs", address, "--removed", "--change", change, "--json", **broker.activity_env).stdout.splitlines())
+            done = run("jobs", address, "--removed", "--change", change, "--json", code=None, **broker.activity_env)
+            assert done.returncode == (0 if done.stdout else 3), done.stderr
+            return len(done.stdout.splitlines())
         return len(broker.rpc({"type": "jobs", "removed": "only", "change": change, "limit": 10})["rows"])
 
     address = f"bunqueue://127.0.0.1:{broker.port}"
@@ -137,7 +139,7 @@ def test_failing_a_job_saves_the_jobs_with_remove_on_fail(broker, wire):
     parent = push(wire, "parent", childrenIds=[child], dependsOn=[child], removeOnFail=True)
     assert wire.call("UpdateParent", childId=child, parentId=parent)["ok"]
     preview = fail(broker, child)
-    contains(preview["note"] + preview["copies"]["text"], "will be deleted", "A copy of 2 jobs")
+    contains(preview["note"] + preview["copies"]["text"], "will be deleted", "Copies of 2 jobs")
     assert saved(broker) == ["child", "parent"]
 
 
@@ -146,7 +148,7 @@ def test_dead_letters_above_the_limit_are_saved(broker, wire):
         assert not fail(broker, push(wire, value)).get("copies")
     texts = [broker.rpc({"type": "deadLetterLimitPreview", "queue": "q", "limit": limit})["text"] for limit in (4, 2)]
     assert texts[0] == ""
-    contains(texts[1], "2 dead letters above the new limit", "A copy of 2 jobs will be kept")
+    contains(texts[1], "2 dead letters above the new limit", "Copies of 2 jobs will be kept")
     config = broker.rpc({"type": "queues"})["rows"][0]["config"] | {"deadMax": 2}
     contains(broker.rpc({"type": "configureQueue", "queue": "q", "config": config})["message"], "Removed 2 dead letters")
     contains(fail(broker, push(wire, 4))["note"], "dead letter limit")

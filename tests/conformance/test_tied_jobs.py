@@ -16,7 +16,7 @@ def test_a_removal(t):
     t.server.fail("q", t.server.take("q"))
     t.server.add_in_state("q", "failed")
     output = run(*in_queue(t, "remove", "--all", "--state", "failed", "--state", "delayed", "--yes")).stderr
-    contains(output, "A copy of 2 jobs", f"1 job {NOTE}")
+    contains(output, "Copies of 2 jobs", f"1 job {NOTE}")
     assert (len(copies(t.address)), len(undo(output, code=3))) == (3, 1)
 
 

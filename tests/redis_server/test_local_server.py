@@ -110,7 +110,7 @@ def test_a_mixed_selection_changes_only_what_its_preview_showed(local):
     same((released["message"], local.pages("keys")), ("Released 3 keys.", []))
     preview = local.ask("jobsPreview", action="remove", jobs=everything)
     same(preview["possible"], 3)
-    contains(preview["copies"]["text"], "bunqueue: A copy will be kept", "BullMQ: A copy of 2 jobs")
+    contains(preview["copies"]["text"], "bunqueue: A copy will be kept", "BullMQ: Copies of 2 jobs")
     later = [f"mail@bullmq-3/{local.bullmq('send', db=3)}", f"mail@bullmq/{local.bullmq('send')}"]
     assert local.ask("bulkJobs", action="remove", jobs=everything, plan=preview["plan"])["ok"]
     for queue in (None, "mail"):

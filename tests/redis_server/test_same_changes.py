@@ -86,7 +86,7 @@ def test_obliterate_counts_the_jobs_that_cannot_come_back(mail):
     else:
         mail.wire.call("PUSH", queue="mail", data={}, jobId="child", parentId="pending")
         mail.wire.call("PUSH", queue="mail", data={}, dependsOn=["child"], childrenIds=["child"])
-    contains(mail.local.preview("obliterate", mail.id)["copies"]["text"], "A copy of 3 jobs", "2 jobs of a flow")
+    contains(mail.local.preview("obliterate", mail.id)["copies"]["text"], "Copies of 3 jobs", "2 jobs of a flow")
     change = mail.local.purge("obliterate", mail.id)["savedChange"]
     same(mail.ask("bringBackPreview", id=change)["deletedTotal"], 1)
 

@@ -3,7 +3,7 @@
 
 use crate::deletions::{of_key, of_target, with_deferred_add};
 use crate::purge_saver::PurgeSaver;
-use crate::saved::{Fate, ListOrder, Unsaved};
+use crate::saved::{Fate, ListOrder, Unsaved, current_store};
 use crate::saving::Saved;
 use crate::tally::Uncounted;
 use crate::{
@@ -198,6 +198,9 @@ impl Guarded {
 
     pub(crate) async fn send_add(&self, plan: &AddJob, at_risk: WorkAtRisk) -> Result<Option<AddResult>> {
         let WorkAtRisk { mut jobs, has_leftover } = at_risk;
+        if let Ok(store) = current_store() {
+            store.record_add();
+        }
         let freed_id = self.free_job_id(&plan.prediction).await?;
         if freed_id.is_some() {
             jobs.retain(|job| job.state != JobState::Failed);

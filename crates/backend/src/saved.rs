@@ -63,6 +63,9 @@ pub trait CopyStore: Send + Sync {
     /// Returns the free space in bytes, and the error for a copy that exceeds it.
     fn room(&self) -> Result<(u64, String), String>;
 
+    /// Records that this change is an add, so that its copies get [`JobCopy::is_displaced`].
+    fn record_add(&self);
+
     /// Stores copies whose removal is about to be sent, and returns the number of each. `now` is the server's time.
     fn save(&self, copies: &[JobCopy], order: ListOrder, now: i64) -> Vec<Result<i64, String>>;
 
@@ -130,6 +133,8 @@ pub struct JobCopy {
     /// The ID of the job that a deferred add was waiting for. Copies from before format 4 lack it. For a failed job, the ID of the job
     /// whose deferred add will delete it.
     pub owner: Option<String>,
+    /// Whether an add has deleted the job, and not a removal. Only a copy that is read from the store has this.
+    pub is_displaced: bool,
     /// See [`AddRequest::is_bullmq`].
     pub is_bullmq: bool,
     pub is_lifo: bool,
@@ -263,6 +268,8 @@ pub struct Forecast {
     pub unsaved: u64,
     /// The jobs with a [`Tie`], which cannot be brought back.
     pub tied: u64,
+    /// Whether a job is known to have a deduplication key.
+    pub has_keys: bool,
     /// The completed jobs, which get no copies.
     pub completed: u64,
     /// Why the first unsaved job cannot be saved.
@@ -337,6 +344,7 @@ impl Guarded {
                     forecast.unsaved += (sizes.len() + jobs.len()) as u64;
                     continue;
                 }
+                forecast.has_keys |= !sizes.is_empty() || jobs.iter().any(|job| job.key.is_some());
                 forecast.tied += jobs.iter().filter(|job| job.links.is_tied).count() as u64;
                 let measured = self.read(self.backend.payload_sizes(&jobs)).await;
                 sizes.extend(measured.unwrap_or_else(|error| vec![Err(error); jobs.len()]));

@@ -2,6 +2,7 @@
 
 use crate::change::exit_code;
 use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
+use crate::saved::with_receipt;
 use crate::{CHANGED, FAILURE, note, print_result, secret_note};
 use onceover_actions::{adds, jobs};
 use onceover_activity::saved::Archive;
@@ -21,7 +22,7 @@ const STDIN: &str = "-";
 /// The size of a protocol frame. BullMQ has no limit of its own.
 const STDIN_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
-pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<u8, Error> {
+pub async fn add(backend: &Guarded, archive: &Archive, args: &QueueOptions, job: NewJob) -> Result<u8, Error> {
     let prompt = prompt(Some(&job.data), args.yes)?;
     let job = NewJob { data: payload(job.data)?, ..job };
     adds::check_payload(&job.data)?;
@@ -43,12 +44,14 @@ pub async fn add(backend: &Guarded, args: &QueueOptions, job: NewJob) -> Result<
         Err(error) => return exit_code(error),
     };
     let (queue, result) = (&target.queue, &report.result);
-    match args.json {
-        true => terminal::print_json(&queue.in_json(json!({
+    if args.json {
+        let row = json!({
             "decision": result.decision.as_str(), "job": result.job,
             "created": report.is_created, "why": report.message,
-        }))),
-        false => terminal::print(report.message),
+        });
+        terminal::print_json(&with_receipt(archive, queue.in_json(row)));
+    } else {
+        terminal::print(report.message);
     }
     Ok(if result.is_partial { CHANGED } else { 0 })
 }
@@ -106,7 +109,7 @@ pub async fn replay(
     };
     row["decision"] = report.result.decision.as_str().into();
     row["job"] = report.result.job.as_str().into();
-    print_result(args.json, &queue.in_json(row));
+    print_result(args.json, &with_receipt(archive, queue.in_json(row)));
     note(&report.message);
     if let Some(advice) = next_step
         && report.result.decision == Decision::ExistingJobId
@@ -148,12 +151,20 @@ pub fn payload_excerpt(plan: &AddJob) -> String {
 }
 
 /// Prints the command that replays the newest add that `owner` had made a duplicate, after its key or ID has been freed.
-pub async fn offer_replay(backend: &Guarded, address: &ServerUrl, queue: &QueueName, freed: &[&str], owner: &str) {
+pub async fn offer_replay(
+    backend: &Guarded,
+    address: &ServerUrl,
+    queue: &QueueName,
+    freed: &[&str],
+    owner: &str,
+    is_removed: bool,
+) {
     let Some(add) = adds::newest_discarded(backend, queue, freed, owner).await else { return };
     if let Some(command) = replay_command(address, &queue.to_string(), &add.id, None) {
         note(format!(
-            "Add #{} was the last to be discarded as a duplicate. To replay it{}:\n  {command}",
+            "Add #{} was the last to be discarded as a duplicate. To replay it{}{}:\n  {command}",
             add.id,
+            if is_removed { " in place of the removed job" } else { "" },
             secret_note(address)
         ));
     }

@@ -3,10 +3,11 @@
 use crate::jobs::{PROMPT_BYTES_MAX, error_or_data, excerpt, note_unsupported_filter, shown_error};
 use crate::recorder::Recorder;
 use crate::search::{JobMatcher, Matches};
-use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, scan_progress};
+use crate::{CHANGED, FAILURE, is_confirmed, note, progress, scan_progress};
 use onceover_actions::exact_copies::ExactCopies;
 use onceover_actions::jobs::CompletedJobs;
 use onceover_actions::{ActionError, jobs as actions, queue_name};
+use onceover_activity::saved::Archive;
 use onceover_args::jobs::ChangeOptions;
 use onceover_backend::{
     Backend, ChangeJobs, Consequence, Error, ErrorKind, Guarded, Job, JobChange, JobState, JobsQuery, Omission,
@@ -17,7 +18,7 @@ use onceover_terminal as terminal;
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::visible;
 use onceover_views::text::words::plural;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::{HashMap, HashSet};
 
 /// The limit of a preview, with further jobs that match in other fields than the first ones.
@@ -30,6 +31,7 @@ const SKIPPED_JOBS_MAX: usize = 20;
 pub async fn change(
     backend: &Guarded,
     address: &ServerUrl,
+    archive: &Archive,
     args: &ChangeOptions,
     recorder: Option<&Recorder>,
 ) -> Result<u8, Error> {
@@ -77,11 +79,11 @@ pub async fn change(
     let total = plan.targets.len() + plan.skipped.iter().filter(|(_, refusal)| is_reported(refusal)).count();
     let (verb, mut done) = (actions::past_tense(args.change), 0);
     let print = |job: &Job, outcome: &Outcome| {
-        // Neither `true` nor `false` would be a fact for an unknown outcome.
-        let is_applied = (!matches!(outcome, Outcome::Unknown(_))).then_some(*outcome == Outcome::Applied);
-        print_result(args.json, &job.queue.in_json(json!({ "id": job.id, verb: is_applied })));
+        if args.json {
+            terminal::print_json(&result_row(archive, job, verb, outcome));
+        }
         done += 1;
-        progress(&format!("{done} of {total} jobs"));
+        progress(&format!("{done} of {}", plural(total as u64, "job")));
     };
     let report = actions::apply(backend, plan, is_reported, print).await;
     for (job, reason) in report.skipped.iter().take(SKIPPED_JOBS_MAX) {
@@ -95,13 +97,23 @@ pub async fn change(
         && args.change == JobChange::Remove
     {
         let freed: Vec<&str> = job.key.as_deref().into_iter().chain([&*job.id]).collect();
-        crate::add::offer_replay(backend, address, &job.queue, &freed, &job.id).await;
+        crate::add::offer_replay(backend, address, &job.queue, &freed, &job.id, true).await;
     }
     Ok(match (report.has_failed(), report.skipped.is_empty()) {
         (true, _) => FAILURE,
         (false, true) => 0,
         (false, false) => CHANGED,
     })
+}
+
+fn result_row(archive: &Archive, job: &Job, verb: &str, outcome: &Outcome) -> Value {
+    // Neither `true` nor `false` would be a fact for an unknown outcome.
+    let is_applied = (!matches!(outcome, Outcome::Unknown(_))).then_some(*outcome == Outcome::Applied);
+    let mut row = json!({ "id": job.id, verb: is_applied });
+    if is_applied != Some(false) && archive.has_copy_with_id(&job.id) {
+        row["change"] = archive.change.as_str().into();
+    }
+    job.queue.in_json(row)
 }
 
 /// Plans the change. A job that would be skipped does not count toward `--limit`, so that repeating a command makes progress.
@@ -267,7 +279,7 @@ async fn find_all(backend: &dyn Backend, args: &ChangeOptions) -> Result<(Vec<Jo
     while let Some(page) = pages.next().await? {
         matches.extend(page.rows.iter().map(|job| (job.id.clone(), matcher.matches(job))));
         found.extend(page.rows.into_iter().map(|job| job.truncated(PROMPT_BYTES_MAX)));
-        progress(&format!("{} Found {} jobs.", scan_progress(page.scanned, page.total), found.len()));
+        progress(&format!("{} Found {}.", scan_progress(page.scanned, page.total), plural(found.len() as u64, "job")));
     }
     if let Some(reasons) = pages.incomplete_note() {
         if !pages.omissions().iter().all(Omission::is_busy_queue) {

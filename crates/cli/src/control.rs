@@ -1,7 +1,7 @@
 //! `onceoverd pause`, `resume` and `clean`: changes a whole queue.
 
 use crate::change::exit_code;
-use crate::saved::{print_forecast, with_progress};
+use crate::saved::{print_forecast, with_progress, with_receipt};
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress};
 use onceover_actions::queues as actions;
 use onceover_activity::saved::Archive;
@@ -96,7 +96,7 @@ pub async fn clean(
         "skipped": cleaned.skipped,
         "mayHaveRemovedMore": cleaned.error.as_ref().is_some_and(|error| error.kind == ErrorKind::Unconfirmed),
     }));
-    print_result(args.json, &row);
+    print_result(args.json, &with_receipt(archive, row));
     note(actions::clean_summary(state, &cleaned));
     Ok(match cleaned {
         Cleaned { error: Some(_), .. } => FAILURE,

@@ -138,9 +138,12 @@ pub async fn list(
     }
     if found == 0 {
         let is_plain_removed_list = removed && change.is_none();
-        let missing = crate::removed::explain_change(archive, queue.as_deref(), change)?;
+        if let Some(missing) = crate::removed::explain_change(archive, queue.as_deref(), change)? {
+            note(missing);
+            return Ok(CHANGED);
+        }
         let none_found = if removed { "No removed jobs found." } else { "No jobs found." };
-        note(missing.unwrap_or_else(|| pages.empty_note(none_found)));
+        note(pages.empty_note(none_found));
         if is_plain_removed_list && let Some(hint) = suggest_other_address(archive, queue.as_deref())? {
             note(hint);
         }

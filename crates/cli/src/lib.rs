@@ -152,10 +152,10 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<A
         Operation::RemovedJob { job, json, .. } => jobs::show_removed(&connect().await?, archive, &job, json).await,
         Operation::Why(options) => why::run(&connect().await?, &address, &options).await,
         Operation::Release(mut options) => {
-            release::release(&select(&mut options.queue).await?, &address, &options, recorder).await
+            release::release(&select(&mut options.queue).await?, &address, archive, &options, recorder).await
         }
         Operation::Change(mut options) => {
-            change::change(&select(&mut options.queue).await?, &address, &options, recorder).await
+            change::change(&select(&mut options.queue).await?, &address, archive, &options, recorder).await
         }
         Operation::Recover(mut options) => recover::recover(&select(&mut options.queue).await?, &options).await,
         Operation::Replay(mut options) => {
@@ -175,7 +175,7 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<A
             queues::list(&connect().await?.searching_all_prefixes(), &address, &options).await
         }
         Operation::Queues(options) => queues::list(&connect().await?, &address, &options).await,
-        Operation::Add(mut options, job) => add::add(&select(&mut options.queue).await?, &options, job).await,
+        Operation::Add(mut options, job) => add::add(&select(&mut options.queue).await?, archive, &options, job).await,
         Operation::SetPaused(mut options, is_paused) => {
             control::set_paused(&select(&mut options.queue).await?, &options, is_paused).await
         }

@@ -5,6 +5,7 @@ use crate::recorder::Recorder;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result};
 use onceover_actions::keys::DeferredAdd;
 use onceover_actions::{ActionError, keys as actions};
+use onceover_activity::saved::Archive;
 use onceover_args::client::ReleaseOptions;
 use onceover_backend::{Backend, Error, Guarded};
 use onceover_connect::ServerUrl;
@@ -15,6 +16,7 @@ use serde_json::json;
 pub async fn release(
     backend: &Guarded,
     address: &ServerUrl,
+    archive: &Archive,
     args: &ReleaseOptions,
     recorder: Option<&Recorder>,
 ) -> Result<u8, Error> {
@@ -43,14 +45,14 @@ pub async fn release(
     if matches!(result, Ok(()) | Err(ActionError::Refused(_))) {
         let (queue, owner) = (&key.queue, key.owner.as_ref().map(|owner| &owner.id));
         let row = queue.in_json(json!({ "key": key.key, "owner": owner, "released": result.is_ok() }));
-        print_result(args.json, &row);
+        print_result(args.json, &crate::saved::with_receipt(archive, row));
     }
     if let Err(error) = result {
         return refused(error, recorder);
     }
     note("Released.");
     if let Some(owner) = &key.owner {
-        crate::add::offer_replay(backend, address, &key.queue, &[&key.key], &owner.id).await;
+        crate::add::offer_replay(backend, address, &key.queue, &[&key.key], &owner.id, false).await;
     }
     Ok(0)
 }

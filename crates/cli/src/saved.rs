@@ -1,11 +1,11 @@
 //! The commands that bring back or erase saved jobs, and `onceoverd replay --local`.
 
-use crate::change::exit_code;
+use crate::change::{exit_code, refused};
 use crate::jobs::{PROMPT_BYTES_MAX, excerpt};
 use crate::recorder::Recorder;
 use crate::{CHANGED, FAILURE, is_confirmed, note, print_result, progress, removed, secret_note};
 use onceover_actions::adds::{self, AddReport};
-use onceover_actions::saved::{self, BringBack, Erasure, LocalReplay, storage, text};
+use onceover_actions::saved::{self, BringBack, Erasure, LocalReplay, SkippedJob, storage, text};
 use onceover_activity::saved::{Archive, SavedJobs, SavedQueue, Selection};
 use onceover_args::client::Operation;
 use onceover_args::saved::{LocalReplayOptions, RemovedJob, SavedOptions};
@@ -15,7 +15,7 @@ use onceover_connect::{AllQueues, Protocol, ServerUrl, detect};
 use onceover_terminal as terminal;
 use onceover_views::text::words::{code, count};
 use onceover_views::text::{plural, shell, visible};
-use serde_json::json;
+use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ pub fn is_turned_off(address: &ServerUrl) -> bool {
     let Some(Ok(text)) = folder.map(|folder| std::fs::read_to_string(folder.join("connections.json"))) else {
         return false;
     };
-    let file: serde_json::Value = serde_json::from_str(text.trim_start_matches('\u{feff}')).unwrap_or_default();
+    let file: Value = serde_json::from_str(text.trim_start_matches('\u{feff}')).unwrap_or_default();
     file["connections"].as_array().into_iter().flatten().any(|saved| {
         let url = ServerUrl::parse(saved["address"].as_str().unwrap_or_default());
         saved["savesJobs"] == false && url.is_ok_and(|url| url.is_same_server(address))
@@ -68,6 +68,18 @@ pub async fn with_progress<T>(archive: &Archive, total: u64, change: impl Future
     }
 }
 
+/// Adds what a command has saved to its only JSON result.
+pub fn with_receipt(archive: &Archive, mut result: Value) -> Value {
+    let receipt = archive.receipt();
+    if receipt.saved > 0 {
+        result["change"] = archive.change.as_str().into();
+    }
+    if receipt.unsaved > 0 {
+        result["notSaved"] = receipt.unsaved.into();
+    }
+    result
+}
+
 /// Says what a command has saved, and how to bring it back.
 pub fn print_receipt(archive: &Archive, address: &ServerUrl) {
     let receipt = archive.receipt();
@@ -81,15 +93,16 @@ pub fn print_receipt(archive: &Archive, address: &ServerUrl) {
     else {
         return;
     };
-    let jobs = plural(receipt.saved, "job");
+    let copies = if receipt.saved == 1 { "a copy" } else { "copies" };
+    let saved = format!("Saved {copies} of {}.", plural(receipt.saved, "job"));
     let pronoun = if receipt.saved == 1 { "it" } else { "them" };
     let secret = secret_note(address);
     if can_return && let Some(tied) = text::tied_note(archive) {
-        note(format!("Saved a copy of {jobs}. {tied} To bring back the rest{secret}:\n  {command}"));
+        note(format!("{saved} {tied} To bring back the rest{secret}:\n  {command}"));
     } else if can_return {
-        note(format!("Saved a copy of {jobs}. To bring {pronoun} back{secret}:\n  {command}"));
+        note(format!("{saved} To bring {pronoun} back{secret}:\n  {command}"));
     } else {
-        note(format!("Saved a copy of {jobs}. To read {pronoun}{secret}:\n  {command} --removed --json"));
+        note(format!("{saved} To read {pronoun}{secret}:\n  {command} --removed --json"));
     }
 }
 
@@ -120,6 +133,7 @@ pub async fn bring_back(
         terminal::warn(&warning);
     }
     if plan.total() == 0 {
+        print_skipped(args.json, &plan.skipped);
         recorder.inspect(|recorder| recorder.explain_refusal(&plan.refusal()));
         if plan.already_back + plan.left_out() == 0
             && let Some(id) = &args.id
@@ -145,9 +159,11 @@ pub async fn bring_back(
     if !args.yes {
         plan.recheck(&copies).await?;
     }
+    print_skipped(args.json, &plan.skipped);
     let print = |job: &Job, report: &AddReport| print_add(args.json, job, report);
     let sent = with_progress(archive, plan.total(), plan.apply(&copies, &print)).await;
     recorder.inspect(|recorder| recorder.record_bring_back(&sent));
+    print_skipped(args.json, &sent.unsent);
     note(sent.message());
     if let Some(error) = &sent.error
         && recorder.and_then(Recorder::interrupted_by).is_some()
@@ -165,6 +181,14 @@ pub async fn bring_back(
 fn print_add(json: bool, job: &Job, report: &AddReport) {
     let row = json!({ "id": job.id, "decision": report.result.decision.as_str(), "job": report.result.job });
     print_result(json, &job.queue.in_json(row));
+}
+
+fn print_skipped(json: bool, jobs: &[SkippedJob]) {
+    for job in jobs {
+        let reason: &str = job.reason.into();
+        let row = json!({ "id": job.id, "decision": "skipped", "job": null, "reason": reason });
+        print_result(json, &job.queue.in_json(row));
+    }
 }
 
 /// Returns the queue whose copies an erasure selects. Unlike a list, an erasure never covers several queues that share a name.
@@ -273,13 +297,13 @@ pub async fn replay_locally(
     }
     let archive = Archive::new(&SavedJobs::from_env());
     let selected = RemovedJob { queue: args.queue.clone(), id: args.id.clone(), change: args.change.clone() };
+    archive.set_server(saved::server_key(&args.source, source.server_ids()));
     let copy = if args.is_removed {
         if args.same_server
             && let Some(change) = &args.change
         {
             archive.assume_same_server(change);
         }
-        archive.set_server(saved::server_key(&args.source, source.server_ids()));
         let copies = removed::open_job(&source, &archive, &selected).await?;
         text::older_copies(&archive, &copies.selection)?.inspect(|older| terminal::warn(older));
         copies.newest()?.map(|saved| saved.copy)
@@ -287,7 +311,13 @@ pub async fn replay_locally(
         let (named, _) = source.for_change(&args.queue).await?;
         match onceover_actions::jobs::find(&named.backend, &named.queue, &args.id).await {
             Ok(detail) => named.backend.read_copy(&detail.job).await?,
-            Err(error) => return exit_code(error),
+            Err(error) => {
+                let code = exit_code(error)?;
+                if removed::has_copy(&archive, &args.queue, &args.id) {
+                    note(format!("{} To replay the copy, put --removed before the ID.", removed::SAVED_COPY));
+                }
+                return Ok(code);
+            }
         }
     };
     let Some(copy) = copy else {
@@ -302,7 +332,10 @@ pub async fn replay_locally(
         return Err(Error::new(ErrorKind::InvalidInput, message));
     }
     let backend = recorder.map(|recorder| recorder.writable(&backend)).unwrap_or(backend);
-    let LocalReplay { plan, summary, warnings } = LocalReplay::plan(&backend, copy).await?;
+    let LocalReplay { plan, summary, warnings } = match LocalReplay::plan(&backend, copy).await {
+        Ok(replay) => replay,
+        Err(error) => return refused(error, recorder),
+    };
     note(format!("Job {} from {} to {}", visible(&job.id), source.title(), local.title()));
     note(format!("{} {}\n{summary}", visible(&job.name), excerpt(&job.data, PROMPT_BYTES_MAX)));
     for warning in warnings {

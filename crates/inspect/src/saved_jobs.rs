@@ -5,6 +5,7 @@ use crate::compose::add_saver::AddSaver;
 use crate::inspector::error;
 use crate::query::core_access::read_core;
 use crate::running_changes::RunningChanges;
+use onceover_actions::ActionError;
 use onceover_actions::saved::{self, BringBack, Copies, Erasure, LocalReplay, storage};
 use onceover_actions::ui::{self, Applied, RowSource};
 use onceover_activity::Ending;
@@ -327,7 +328,11 @@ impl<'a> SavedSource<'a> {
             return Err(error(ApiErrorCode::Refused, "The job is already on the local broker."));
         }
         let job = copy.job.id.clone();
-        let LocalReplay { plan, mut summary, warnings } = LocalReplay::plan(&local, copy).await?;
+        let LocalReplay { plan, mut summary, warnings } = match LocalReplay::plan(&local, copy).await {
+            Ok(replay) => replay,
+            Err(ActionError::Backend(cause)) => return Err(cause.into()),
+            Err(refusal) => return Err(error(ApiErrorCode::Refused, refusal)),
+        };
         if let BrokerStatus::Listening { addr } = self.inspector.broker()?.status() {
             summary += &format!(
                 " To run the job, a {} worker must be connected to `{addr}`.",

@@ -32,6 +32,7 @@ pub use crate::decode::MISSING_KEY;
 pub use decode::decode;
 pub use field_path::field_at;
 pub use fingerprint::fingerprint;
+pub use normalize::read_normalized;
 pub use rule_key::{assign_rule_keys, rule_key};
 pub use summary::summarize_request;
 

@@ -27,10 +27,12 @@
 
   const left = $derived.by(() => {
     if (expiresAt === null) return null;
-    const exact = expiresAt - (expiresAt - brokerNow() < SECONDS_BELOW_MS + MINUTE_MS ? second() : minute());
+    const isTicking = isMinimum || expiresAt - brokerNow() < SECONDS_BELOW_MS + MINUTE_MS;
+    const exact = expiresAt - (isTicking ? second() : minute());
     // This clock is slightly behind the server's, which must not make a new TTL look longer than it is.
     const capped = Math.min(exact, ttlMs ?? exact);
-    return capped > SECONDS_BELOW_MS ? Math.round(capped / MINUTE_MS) * MINUTE_MS : capped;
+    const round = isMinimum ? Math.floor : Math.round;
+    return capped > SECONDS_BELOW_MS ? round(capped / MINUTE_MS) * MINUTE_MS : capped;
   });
   const ring = $derived(ringState(left, ttlMs));
   const offset = $derived(RING_LENGTH * (1 - Math.ceil(ring.fraction * RING_STEPS) / RING_STEPS));

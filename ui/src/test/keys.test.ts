@@ -218,14 +218,14 @@ it('offers no action while the broker is away', async () => {
 
 it('shows the time left as a minimum if the server does not report extensions', async () => {
   const rows = [
-    keyRow({ key: 'running', ttlMs: 7_200_000, expiresAt: NOW + 3_600_000, ttlIsMinimum: true }),
+    keyRow({ key: 'running', ttlMs: 7_200_000, expiresAt: NOW + 3_590_000, ttlIsMinimum: true }),
     keyRow({ key: 'passed', expiresAt: NOW - 60_000, ttlIsMinimum: true }),
     keyRow({ key: 'exact', expiresAt: NOW - 60_000 }),
   ];
   host = new FakeHost({ keys: () => keysPage(rows) });
   render(App);
   const [running, passed, exact] = await screen.findAllByTestId('keys.row');
-  await waitFor(() => expect(running!.textContent).toContain('≥ 1h'));
+  await waitFor(() => expect(running!.textContent).toContain('≥ 59m'));
   expect(passed!.textContent).toContain('Unknown');
   expect(exact!.textContent).toContain('Expiring…');
 });

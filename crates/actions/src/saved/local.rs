@@ -1,5 +1,6 @@
 //! Sends a job from a connection to the local broker, to reproduce its failure.
 
+use crate::ActionError;
 use crate::adds::{Warnings, repeat_warning};
 use onceover_backend::saved::JobCopy;
 use onceover_backend::{
@@ -7,11 +8,15 @@ use onceover_backend::{
     QueueSystem, Result, System,
 };
 use onceover_engine::model::key::DecisionCode;
+use onceover_views::payload;
 use onceover_views::text::decision::predicted_sentences;
 use onceover_views::text::words::code;
 use serde_json::Value;
 
 const REAL_DATA: &str = "A local worker will act on real data, and may send real messages or payments. The payload is stored in the local broker.";
+const KEY_IS_HELD: &str = "To run the job, first release its key on the local broker.";
+const CONVERTS_PAYLOAD: &str = "The payload has a value that the local broker converts, such as `undefined` or an invalid `Date`. The \
+    local worker gets `null` or no field instead, which can hide the failure.";
 const QUEUE_OF_BULL: &str = "The job comes from BullMQ, but the local broker's queue with that name uses Bull. Obliterate the local queue first.";
 const QUEUE_OF_BULLMQ: &str = "The job comes from Bull, but the local broker's queue with that name uses BullMQ, so some options will have no \
     effect. To run the job with Bull, obliterate the local queue first.";
@@ -97,7 +102,7 @@ pub struct LocalReplay {
 
 impl LocalReplay {
     /// `local` must have the copy's [`local_queue`].
-    pub fn plan(local: &Guarded, mut copy: JobCopy) -> BoxFuture<'_, Result<LocalReplay>> {
+    pub fn plan(local: &Guarded, mut copy: JobCopy) -> BoxFuture<'_, Result<LocalReplay, ActionError>> {
         Box::pin(async move {
             copy.job.queue = local_queue(&copy.job.queue);
             let dropped = drop_unsupported_options(&mut copy);
@@ -111,23 +116,34 @@ impl LocalReplay {
             if matches!(plan.prediction.decision, DecisionCode::ExistingJobId | DecisionCode::ExistingElsewhere) {
                 // bunqueue's job IDs span queues.
                 let queue = plan.prediction.held.as_ref().map_or(&copy.job.queue, |held| &held.queue);
-                let message = format!(
-                    "The local broker already has job {} in {}. To run it again, retry or remove it there.",
+                return Err(ActionError::Refused(format!(
+                    "The local broker already has a job with the ID {}, in {}. Remove that job first.",
                     code(&copy.job.id),
                     code(&queue.name)
-                );
-                return Err(Error::new(ErrorKind::Forbidden, message));
+                )));
             }
             let without = copy.tie.map(|tie| format!(" or its {tie}")).unwrap_or_default();
-            let options = if dropped.is_empty() { " and options" } else { "" };
+            let is_converted = request.packed.as_deref().is_some_and(payload::is_converted_by_broker);
+            let kept = match (is_converted, dropped.is_empty()) {
+                (false, true) => " with the same payload and options,",
+                (false, false) => " with the same payload,",
+                (true, true) => " with the same options,",
+                (true, false) => "",
+            };
             let summary = format!(
-                "Job {} is sent to {} on the local broker with the same payload{options}, without a delay{without}. {} \
-                 The original server is not changed.",
+                "Job {} is sent to {} on the local broker{kept} without a delay{without}. The original server is not changed. \
+                 On the local broker: {}",
                 code(&copy.job.id),
                 code(&copy.job.queue.name),
                 predicted_sentences(&plan.prediction)
             );
             let mut warnings = vec![REAL_DATA.to_owned()];
+            if !plan.prediction.decision.creates_work() && plan.prediction.held.is_some() {
+                warnings.push(KEY_IS_HELD.to_owned());
+            }
+            if is_converted {
+                warnings.push(CONVERTS_PAYLOAD.to_owned());
+            }
             if !dropped.is_empty() {
                 warnings.push(format!(
                     "These options are not sent, because the local broker does not support them: {}.",

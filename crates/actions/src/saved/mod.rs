@@ -15,7 +15,7 @@ mod send;
 mod shared_key;
 pub mod text;
 
-pub use bring_back::BringBack;
+pub use bring_back::{BringBack, SkipReason, SkippedJob};
 pub use erase::Erasure;
 pub use local::{LocalReplay, is_local_source, local_queue};
 pub use missing::{explain_missing, queues_with_copies, suggest_other_address};

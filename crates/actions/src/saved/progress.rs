@@ -1,5 +1,6 @@
 //! Counts and describes the jobs that have been brought back.
 
+use super::SkippedJob;
 use crate::adds::AddReport;
 use onceover_backend::{Decision, Error};
 use onceover_views::query::limits::SAMPLE_ROWS;
@@ -14,6 +15,8 @@ pub struct Progress {
     pub added: u64,
     /// The planned jobs that were not added.
     pub skipped: u64,
+    /// The skipped and the overtaken jobs, unless their copies were erased.
+    pub unsent: Vec<SkippedJob>,
     /// The planned jobs that another command or window brought back first.
     pub(super) overtaken: u64,
     /// See [`BringBack::left_out`](super::BringBack::left_out).
@@ -90,7 +93,7 @@ impl Progress {
             message += &format!(" Another command or window brought back {} first.", plural(self.overtaken, "job"));
         }
         if self.left_out > 0 {
-            message += &format!(" The preview left out {}.", plural(self.left_out, "job"));
+            message += &format!(" The preview had skipped {}.", plural(self.left_out, "job"));
         }
         if let Some(reason) = &self.reason {
             let label = if self.skipped > 1 { "First reason: " } else { "" };

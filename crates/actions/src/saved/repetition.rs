@@ -1,7 +1,7 @@
 //! Decides whether bringing a job back could repeat its work, and says what the user can do.
 
 use super::presence::Presence;
-use super::text;
+use super::{SkipReason, text};
 use onceover_activity::saved::SavedJob;
 use onceover_backend::AddRequest;
 use onceover_views::text::words::code;
@@ -51,6 +51,8 @@ enum Kind {
 pub(super) struct Repetition {
     kind: Kind,
     reason: String,
+    /// The flags that select the latest copy of a job that was removed again.
+    later_copy: String,
 }
 
 impl Repetition {
@@ -104,7 +106,11 @@ impl Repetition {
             (_, Some(reason)) if logged_replay.is_some() => (Kind::Logged, reason),
             (_, Some(reason)) => (Kind::Sent, reason),
         };
-        Some(Repetition { kind, reason })
+        let later_copy = match presence {
+            Some(Presence::RemovedAgain { id, change, .. }) => text::flags_of_copy(change, id),
+            _ => String::new(),
+        };
+        Some(Repetition { kind, reason, later_copy })
     }
 
     pub fn name(&self) -> &'static str {
@@ -131,6 +137,14 @@ impl Repetition {
     /// Returns whether the job is known to have come back.
     pub fn is_certain(&self) -> bool {
         !matches!(self.kind, Kind::Ambiguous | Kind::Unchecked | Kind::Deferred | Kind::Sent)
+    }
+
+    pub fn skip_reason(&self) -> SkipReason {
+        match self.kind {
+            Kind::RemovedAgain => SkipReason::RemovedAgain,
+            _ if self.is_certain() => SkipReason::AlreadyBack,
+            _ => SkipReason::MayBeBack,
+        }
     }
 
     /// Explains the risk of adding the job anyway.
@@ -168,8 +182,14 @@ impl Repetition {
                  which also repeats any such job that has run or was edited.",
                 text::MISSING
             ),
-            Kind::RemovedAgain => "If the job is still needed, use the later copy.",
-            Kind::BackAgain => "If that job was lost, use the later copy with `--again`.",
+            Kind::RemovedAgain => &format!(
+                "If the job is still needed, use the later copy: on the Removed tab, or with `{}`.",
+                self.later_copy
+            ),
+            Kind::BackAgain => &format!(
+                "If that job was lost, use the later copy: on the Removed tab, or with `{} --again`.",
+                self.later_copy
+            ),
             _ if is_single => "To add it a second time, use `onceoverd replay` with `--again`.",
             Kind::Original | Kind::Earlier | Kind::Twin | Kind::Replayed | Kind::Logged => {
                 &format!("To add it anyway, {}.", only_that_job(saved))

@@ -38,6 +38,12 @@ pub(super) fn is_throttled(plan: &AddJob) -> bool {
     plan.request.job.ttl_ms.is_some() && !dedup.replace && !dedup.keep_last
 }
 
+/// Works like [`is_throttled`], and includes debounced jobs. Those that were in the queue together would all have run.
+pub(super) fn is_separate_work(saved: &SavedJob, plan: &AddJob) -> bool {
+    let is_debounced = plan.request.job.ttl_ms.is_some() && !plan.prediction.add.dedup.keep_last;
+    is_throttled(plan) || (is_debounced && !saved.copy.is_displaced)
+}
+
 impl Reservations {
     /// Records a job that has already come back, so that a repeated command can continue with the other jobs of its key.
     pub(super) fn record_back(&mut self, saved: &SavedJob) {
@@ -66,10 +72,10 @@ impl Reservations {
         let backend = copies.backend(&saved.copy.job.queue)?;
         // Failed jobs are added last, so such a job would run after a newer one.
         let is_out_of_order = saved.copy.job.state == JobState::Failed && self.has_later_job(saved);
-        if !is_throttled(plan) || is_out_of_order || !backend.capabilities().supports(Capability::Release) {
+        if !is_separate_work(saved, plan) || is_out_of_order || !backend.capabilities().supports(Capability::Release) {
             return Ok(None);
         }
-        let mut is_available = plan.prediction.decision.creates_work();
+        let mut is_available = plan.prediction.decision.creates_work() && !plan.prediction.deletes_unfinished_work();
         if !is_available
             && plan.prediction.held.as_ref().is_some_and(|held| held.kind != KeyKind::JobId)
             && let Some(number) = holder.back

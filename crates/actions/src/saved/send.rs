@@ -2,7 +2,7 @@
 
 use super::repetition::{KEEP_ORDER, unconfirmed_advice};
 use super::shared_key::{self, Predecessor};
-use super::{Copies, Progress, storage};
+use super::{Copies, Progress, SkipReason, SkippedJob, storage};
 use crate::ActionError;
 use crate::adds::{self, AddReport};
 use onceover_backend::budget::{Backoff, time_limit};
@@ -71,14 +71,23 @@ pub(super) async fn send_batch(
             }
             Err(ActionError::Refused(_)) if cancelable(is_back_meanwhile(copies, step)).await? => {
                 progress.overtaken += 1;
+                progress.unsent.extend(unsent(copies, step, SkipReason::AlreadyBack));
                 copies.archive.record_progress(1);
             }
-            Err(ActionError::Refused(reason)) => progress.skip(reason),
+            Err(ActionError::Refused(reason)) => {
+                progress.skip(reason);
+                progress.unsent.extend(unsent(copies, step, SkipReason::Changed));
+            }
             Err(ActionError::Unknown(message)) => return Err(Error::new(ErrorKind::Unconfirmed, message)),
             Err(ActionError::Backend(error)) => return Err(error),
         }
     }
     Ok(())
+}
+
+fn unsent(copies: &Copies, step: &Step, reason: SkipReason) -> Option<SkippedJob> {
+    let saved = copies.get(step.number).ok()?.filter(|saved| saved.change == step.change)?;
+    Some(SkippedJob::new(&saved, reason))
 }
 
 /// Returns whether another command or window has brought the job back. Waits for that add, so that the next job cannot overtake it.

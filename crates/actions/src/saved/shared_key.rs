@@ -1,4 +1,4 @@
-//! Passes a throttle key from a job that has come back to the next job of its change.
+//! Passes a throttle or debounce key from a job that has come back to the next job of its change.
 
 use super::lineage::is_same_job;
 use onceover_activity::saved::SavedJob;

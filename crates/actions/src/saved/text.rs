@@ -34,7 +34,10 @@ pub async fn forecast(backend: &Guarded, plan: &dyn Deletions) -> Option<CopiesN
         (Some(period), 1) if forecast.unsaved + forecast.completed == 0 => {
             sentences.push(format!("A copy will be kept {period}."))
         }
-        (Some(period), jobs) => sentences.push(format!("A copy of {} will be kept {period}.", plural(jobs, "job"))),
+        (Some(period), jobs) => sentences.push(format!("{} will be kept {period}.", copies_of(jobs))),
+    }
+    if forecast.has_keys && forecast.saved > 0 {
+        sentences.push("An undo can skip a job if another job has the same key.".to_owned());
     }
     if forecast.tied > 0 {
         let jobs = plural(forecast.tied, "job");
@@ -46,6 +49,10 @@ pub async fn forecast(backend: &Guarded, plan: &dyn Deletions) -> Option<CopiesN
         sentences.push("Completed jobs are not saved.".to_owned());
     }
     Some(CopiesNote { text: joined(sentences)?, is_warning: forecast.cause.is_some() })
+}
+
+fn copies_of(jobs: u64) -> String {
+    format!("{} of {}", if jobs == 1 { "A copy" } else { "Copies" }, plural(jobs, "job"))
 }
 
 /// Says how a change has deleted other work than it had previewed or saved.
@@ -94,9 +101,12 @@ fn listed_ids(ids: &[String], total: u64) -> String {
 
 /// Returns the flags that select one job of a copy's change. The job's ID alone would select a later job that has reused it.
 pub(super) fn selection(saved: &SavedJob) -> String {
-    let id = &saved.copy.job.id;
+    flags_of_copy(&saved.change, &saved.copy.job.id)
+}
+
+pub(super) fn flags_of_copy(change: &str, id: &str) -> String {
     let is_printable = id.len() <= ADVISED_ID_BYTES_MAX && !id.starts_with('-') && !id.contains('`');
-    format!("--change {} --removed {}", saved.change, shell::quote(if is_printable { id } else { "ID" }))
+    format!("--change {change} --removed {}", shell::quote(if is_printable { id } else { "ID" }))
 }
 
 /// Names the changes if a selection has only a job's ID, and several have removed a job with that ID.

@@ -21,11 +21,11 @@ const NAME_CHARS_MAX: usize = 200;
 const UNSAVED_IDS_MAX: usize = 20;
 
 /// An error ends the whole transaction, so `OR FAIL` spares SQLite a journal for each statement.
-const INSERT: &str = "INSERT OR FAIL INTO jobs (queue, change, saved_at, removed_at, position, rank, id, state, is_deferred, tie, attempts,
-  priority, added_at, runs_at, started_at, finished_at, key, name, options, error, data, packed, is_bullmq, owner, stalls)
+const INSERT: &str = "INSERT OR FAIL INTO jobs (queue, change, saved_at, removed_at, is_displaced, position, rank, id, state, is_deferred,
+  tie, attempts, priority, added_at, runs_at, started_at, finished_at, key, name, options, error, data, packed, is_bullmq, owner, stalls)
   VALUES ";
-/// All rows of a statement share its first four parameters.
-const ROW: &str = "(?1, ?2, ?3, ?4, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+/// All rows of a statement share its first five parameters.
+const ROW: &str = "(?1, ?2, ?3, ?4, ?5, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
 /// A statement for each row would take twice as long.
 const ROWS_PER_INSERT: usize = 50;
 
@@ -45,6 +45,8 @@ pub struct Archive {
     sequence: AtomicI64,
     /// Whether this change has saved a copy with a [`JobCopy::tie`].
     pub(super) has_ties: AtomicBool,
+    /// See [`CopyStore::record_add`].
+    is_add: AtomicBool,
     receipt: Mutex<Receipt>,
     /// Whether the file has failed since the last batch was saved.
     is_failing: AtomicBool,
@@ -101,6 +103,7 @@ impl Archive {
             change: format!("c{:011x}", RandomState::new().hash_one(std::process::id()) >> 20),
             sequence: AtomicI64::new(1),
             has_ties: AtomicBool::new(false),
+            is_add: AtomicBool::new(false),
             receipt: Mutex::default(),
             is_failing: AtomicBool::new(false),
         })
@@ -141,6 +144,14 @@ impl Archive {
         let query =
             "SELECT 1 FROM jobs WHERE queue IN (SELECT number FROM queues WHERE name = ?) AND id = ? AND change = ?";
         self.write(|connection| Ok(connection.prepare(query)?.exists((&job.queue.name, &job.id, &self.change))?))
+    }
+
+    /// Works like [`Archive::has_copy`], for a job in any queue. An error means no.
+    pub fn has_copy_with_id(&self, id: &str) -> bool {
+        // The condition on `queue` lets SQLite use the index.
+        let query = "SELECT 1 FROM jobs WHERE queue IN (SELECT number FROM queues) AND id = ? AND change = ?";
+        let exists = |connection: &mut Connection| Ok(connection.prepare_cached(query)?.exists((id, &self.change))?);
+        self.receipt.lock().saved > 0 && self.store.read(exists) == Ok(true)
     }
 
     fn insert(
@@ -201,7 +212,7 @@ impl Archive {
             }
             Ok(())
         };
-        bind(params![queue, self.change, crate::recording::now(), now])?;
+        bind(params![queue, self.change, crate::recording::now(), now, self.is_add.load(Ordering::Relaxed)])?;
         for copy in copies {
             let job = &copy.job;
             let (position, rank) = replay_order(copy, order, self.sequence.fetch_add(1, Ordering::Relaxed));
@@ -327,6 +338,10 @@ impl CopyStore for Archive {
             connection.execute("DELETE FROM queues WHERE number = 0", [])?;
             self.store.room(connection)
         })
+    }
+
+    fn record_add(&self) {
+        self.is_add.store(true, Ordering::Relaxed);
     }
 
     fn save(&self, copies: &[JobCopy], order: ListOrder, now: i64) -> Vec<Result<i64, String>> {

@@ -47,12 +47,14 @@ CREATE TABLE IF NOT EXISTS unconfirmed (low INTEGER PRIMARY KEY, high INTEGER NO
 ";
 
 /// Each entry upgrades the format with its index to the next one.
-const MIGRATIONS: [&str; 5] = [
+const MIGRATIONS: [&str; 6] = [
     "ALTER TABLE jobs ADD is_bullmq INTEGER NOT NULL DEFAULT 0; PRAGMA user_version = 1",
     "ALTER TABLE jobs ADD replay_added_at INTEGER; PRAGMA user_version = 2",
     "CREATE TABLE unsaved (change TEXT PRIMARY KEY, jobs INTEGER NOT NULL) WITHOUT ROWID; PRAGMA user_version = 3",
     "ALTER TABLE jobs ADD owner TEXT; PRAGMA user_version = 4",
     "ALTER TABLE jobs ADD stalls INTEGER NOT NULL DEFAULT 0; PRAGMA user_version = 5",
+    // Earlier formats treated every copy like that of a job that an add has replaced.
+    "ALTER TABLE jobs ADD is_displaced INTEGER NOT NULL DEFAULT 1; PRAGMA user_version = 6",
 ];
 
 pub(super) type Fallible<T> = Result<T, Box<dyn std::error::Error>>;

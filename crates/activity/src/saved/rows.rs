@@ -15,7 +15,8 @@ const PAGE_ROWS_MAX: usize = 200;
 const UNSETTLED: &str = "status IN ('sent', 'present')";
 /// The columns after the number, queue, change and status.
 const COLUMNS: &str = "replays, replayed_as, id, name, state, key, attempts, priority, added_at, runs_at,
-  started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred, is_bullmq, replay_added_at, owner, stalls";
+  started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred, is_bullmq, replay_added_at, owner, stalls,
+  is_displaced";
 
 /// A queue that has copies. It appears once for each address and start of its server.
 #[derive(Clone, Debug)]
@@ -159,6 +160,7 @@ impl Selection {
             is_deferred_add: row.get(22)?,
             is_bullmq: row.get(23)?,
             owner: row.get(25)?,
+            is_displaced: row.get(27)?,
             ..JobCopy::default()
         };
         Ok(SavedJob {
@@ -362,16 +364,17 @@ impl Archive {
     }
 
     /// Returns the numbers of the selected jobs whose key a later one has too, and for each whether that is its deferred add.
-    /// A deferred add has no time, so it counts as later only if the selection has one job with its key.
+    /// A deferred add has no time, so it counts as later only if its key has one job in the selection, or the latest is its owner.
     pub fn superseded(&self, selection: &Selection) -> Result<HashMap<i64, bool>, String> {
         let condition = selection.condition();
         let query = format!(
-            "SELECT number, is_pair FROM (
-               SELECT number, is_deferred, count(*) OVER same_key = 2 AND sum(is_deferred) OVER same_key = 1 AS is_pair,
-                 row_number() OVER (same_key ORDER BY added_at DESC, length(id) DESC, id DESC) AS age
+            "SELECT number, ends_deferred FROM (
+               SELECT number, is_deferred, row_number() OVER latest_first AS age,
+                 sum(is_deferred) OVER same_key = 1 AND (count(*) OVER same_key = 2
+                   OR max(iif(is_deferred, owner, NULL)) OVER same_key IS first_value(id) OVER latest_first) AS ends_deferred
                FROM jobs WHERE key IS NOT NULL AND tie IS NULL AND {STATUS} != 'present' AND {condition}
-               WINDOW same_key AS (PARTITION BY queue, key)
-             ) WHERE iif(is_pair, NOT is_deferred, age > 1)"
+               WINDOW same_key AS (PARTITION BY queue, key), latest_first AS (same_key ORDER BY added_at DESC, length(id) DESC, id DESC)
+             ) WHERE iif(ends_deferred, NOT is_deferred, age > 1)"
         );
         self.store.read(|connection| {
             let mut statement = connection.prepare(&query)?;

@@ -58,6 +58,7 @@ impl SavingAdd {
         if !can_delete || archive.retention().is_none() {
             return Ok((send(None).await?, None));
         }
+        archive.record_add();
         let _replacing = replacing.lock().await;
         let freeing = with_store(archive.clone(), backend.free_id_of_deferred_add(&self.request));
         // A failed job that cannot be removed now is saved below.

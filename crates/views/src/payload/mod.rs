@@ -31,6 +31,11 @@ pub fn json(payload: &[u8]) -> Option<String> {
     serde_json::to_string_pretty(&AsJson(Raw::parse(payload).ok()?)).ok()
 }
 
+/// Returns whether the broker would rewrite a payload so that every client can decode it.
+pub fn is_converted_by_broker(payload: &[u8]) -> bool {
+    onceover_wire::read_normalized(&mut onceover_wire::msgpack::Reader::new(payload)).is_none()
+}
+
 #[cfg(test)]
 #[path = "payload_tests.rs"]
 mod payload_tests;

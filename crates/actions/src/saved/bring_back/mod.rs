@@ -1,31 +1,36 @@
 //! Adds saved jobs again, each with an ordinary add plan. Payloads stay in the file until they are sent.
 
+mod conflicts;
+mod remarks;
+
+pub use remarks::{SkipReason, SkippedJob};
+
 use super::cautions::{self, OptionChecks};
 use super::lineage::is_newer_job_back;
 use super::original_adds::OriginalAdds;
 use super::presence::{self, CountedJobs, Presence, unfinished_owner};
 use super::progress::ALREADY_BACK;
 use super::repetition::Repetition;
-use super::reservations::{Conflict, Reservations, is_throttled};
+use super::reservations::{Reservations, is_separate_work, is_throttled};
 use super::send::{Step, linked, reach_primaries, send_batch};
 use super::{Copies, Progress, explain_missing, storage, text};
 use crate::adds::{self, AddReport, Warnings};
+use conflicts::IS_OLDER;
 use onceover_activity::saved::{Returned, SavedJob, Selection};
 use onceover_backend::batch_checks::in_batch;
 use onceover_backend::budget::BATCH_SIZE;
 use onceover_backend::saved::Tie;
-use onceover_backend::{
-    AddEdits, AddJob, Backend, BoxFuture, Error, ErrorKind, Guarded, Job, JobState, QueueName, Result,
-};
+use onceover_backend::{AddEdits, AddJob, Backend, BoxFuture, Error, ErrorKind, Guarded, Job, QueueName, Result};
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::decision::predicted_sentences;
 use onceover_views::text::status::redundant_flow_note;
-use onceover_views::text::words::{code, count, plural};
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use onceover_views::text::words::{code, plural};
+use remarks::Remarks;
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 const SAMPLE_BYTES_MAX: usize = 1_000;
 const RESTORED: &str = "Payloads, options, order and due times are kept. Generated IDs, past attempts, errors, progress and logs are \
-    not restored, and the jobs join the queue as new adds, so `lifo` and priorities apply again.";
+    not restored. Each job is a new add, so it goes behind the waiting jobs, unless it has `lifo` or a priority.";
 const KEY_WAS_FREE: &str =
     "The job's key or ID may have been free since the removal, so a later add may already have done the work.";
 const OTHER_REPLAY: &str =
@@ -34,21 +39,9 @@ const NEW_NODE: &str = "Redis may have had a failover since the removal.";
 const MAY_BE_ROLLED_BACK: &str =
     "If the server has lost recent writes, the job may have returned to its queue, and its work may run twice.";
 const CONCURRENT: &str = "Another command or window has just brought the job back, or is doing so now.";
-const STILL_HELD: &str = "The copy is kept. Bring it back once the key or ID is free. You can remove the other job first, but its \
-    payload may be newer.";
-const HELD_UNTIL_TTL: &str = "The copy is kept. Bring it back once the key has expired, or release the key first.";
-const SAME_KEY: &str =
-    "An earlier job of this change has the same key. The copy is kept. Bring it back on its own once the key is free";
-const SAME_ID: &str =
-    "An earlier job of this change has the same ID. The copy is kept. Bring it back on its own once that ID is free";
-const OTHER_IS_BACK: &str = "Another job of this change has the same key or ID, and has already been brought back. The copy is kept. If \
-    this job is separate work, bring it back on its own";
 const NEWER_IS_BACK: &str = "A newer job with the same key or ID has already been brought back.";
 const SHARES_KEY: &str = "Another job of this change has the same key. Onceover releases the key from that job before this add, so \
     that both come back.";
-const OLDER_PAYLOAD: &str =
-    "The copy is kept. Bringing it back on its own would make its older payload the last to run.";
-const IS_OLDER: &str = "This job has the older payload, and can run after the newer one or in its place.";
 
 /// The plan to bring back the selected copies.
 #[derive(Default)]
@@ -82,27 +75,9 @@ pub struct BringBack {
     superseded: HashMap<i64, bool>,
     returned: Returned,
     counted: CountedJobs,
-    skipped: Remarks,
+    pub skipped: Vec<SkippedJob>,
+    skip_remarks: Remarks,
     warnings: Remarks,
-}
-
-/// For each kind of remark, the number of jobs, and the ID and sentences of the first.
-#[derive(Default)]
-struct Remarks(BTreeMap<&'static str, (u64, String, String)>);
-
-impl Remarks {
-    fn add(&mut self, kind: &'static str, saved: &SavedJob, text: impl Into<String>) {
-        self.0.entry(kind).or_insert_with(|| (0, code(&saved.copy.job.id), text.into())).0 += 1;
-    }
-
-    fn sentences(&self, prefix: &str) -> Vec<String> {
-        let describe = |(jobs, id, text): &(u64, String, String)| match jobs {
-            1 if prefix.is_empty() => format!("Job {id}: {text}"),
-            1 => format!("{prefix}job {id}: {text}"),
-            _ => format!("{prefix}{} jobs, such as job {id}: {text}", count(*jobs)),
-        };
-        self.0.values().map(describe).collect()
-    }
 }
 
 /// What planning has learned about one queue.
@@ -168,7 +143,8 @@ impl BringBack {
             let Some(saved) = copies.get(*number)? else { continue };
             if found.is_outdated(&saved) {
                 self.count_back(&saved, saved.replayed_as.is_some());
-                self.skipped.add("concurrent", &saved, CONCURRENT);
+                let reason = if saved.replayed_as.is_some() { SkipReason::AlreadyBack } else { SkipReason::MayBeBack };
+                self.skip(&saved, reason, "concurrent", CONCURRENT);
                 continue;
             }
             let queue = &saved.copy.job.queue;
@@ -182,7 +158,9 @@ impl BringBack {
                 facts.now = backend.now().await?;
             }
             match self.plan_job(copies, &saved, &mut facts, found.presence.get(number)).await {
-                Err(error) if is_rejection(&error) => self.skipped.add("rejected", &saved, error.message),
+                Err(error) if is_rejection(&error) => {
+                    self.skip(&saved, SkipReason::Rejected, "rejected", error.message)
+                }
                 planned => planned?,
             }
             queues.insert(queue.clone(), facts);
@@ -227,7 +205,12 @@ impl BringBack {
         {
             self.count_back(saved, repetition.is_certain());
             facts.reservations.record_back(saved);
-            self.skipped.add(repetition.name(), saved, repetition.with_advice(saved, self.is_single));
+            self.skip(
+                saved,
+                repetition.skip_reason(),
+                repetition.name(),
+                repetition.with_advice(saved, self.is_single),
+            );
             return Ok(());
         }
         let can_be_duplicate = job.key.is_some() || request.job.id.is_some();
@@ -241,10 +224,12 @@ impl BringBack {
                 self.warnings.add(SHARES_KEY, saved, SHARES_KEY);
             }
             // Otherwise, the prediction is for a key that will have been released.
-            if plan.prediction.decision.creates_work() {
-                self.record_prediction(copies, saved, &plan, step.predecessor.is_some()).await?;
+            if step.predecessor.is_none() || !plan.prediction.deletes_unfinished_work() {
+                step.losses = plan.prediction.loss_versions();
+                if plan.prediction.decision.creates_work() {
+                    self.record_prediction(copies, saved, &plan, step.predecessor.is_some()).await?;
+                }
             }
-            step.losses = plan.prediction.loss_versions();
         }
         if can_be_duplicate {
             self.warnings.add(KEY_WAS_FREE, saved, KEY_WAS_FREE);
@@ -271,14 +256,20 @@ impl BringBack {
         let mut reason = text::tie_refusal(tie);
         // Only the first job's reason is shown.
         if tie == Tie::Flow
-            && !self.skipped.0.contains_key(<&str>::from(tie))
+            && !self.skip_remarks.has(tie.into())
             && let Some(add) = facts.originals.find(&saved.copy.job)
             && let Ok(flow) = backend.plan_flow_replay(add.seq).await
         {
             let advice = format!("To send its whole flow again, use Replay flow on add #{} in the UI.", add.seq);
             reason = format!("{reason} {}", redundant_flow_note(&flow).unwrap_or(advice));
         }
-        self.skipped.add(tie.into(), saved, reason);
+        self.skip(saved, SkipReason::Unsupported, tie.into(), reason);
+    }
+
+    /// Jobs with the same `kind` share the text of the first.
+    fn skip(&mut self, saved: &SavedJob, reason: SkipReason, kind: &'static str, text: impl Into<String>) {
+        self.skipped.push(SkippedJob::new(saved, reason));
+        self.skip_remarks.add(kind, saved, text);
     }
 
     fn count_back(&mut self, skipped: &SavedJob, is_certain: bool) {
@@ -307,56 +298,6 @@ impl BringBack {
             self.doubt.get_or_insert(NEW_NODE);
             self.warnings.add(NEW_NODE, saved, format!("{NEW_NODE} {MAY_BE_ROLLED_BACK}"));
         }
-    }
-
-    /// Returns whether to send an add. A duplicate is not sent, because it could extend a TTL.
-    fn accept(&mut self, saved: &SavedJob, plan: &AddJob, facts: &mut QueueFacts, has_predecessor: bool) -> bool {
-        let is_deferred = self.superseded.get(&saved.number).copied();
-        let later = if is_deferred == Some(true) { "deferred add" } else { "job" };
-        // The last add wins if it has `replace`, or was deferred so that the last payload would run.
-        let is_superseded = is_deferred.is_some_and(|is_deferred| is_deferred || plan.prediction.add.dedup.replace);
-        if !self.is_single && (is_superseded || (!has_predecessor && facts.reservations.has_later_job(saved))) {
-            self.skipped.add(later, saved, format!("A later {later} of this change has the same key. {OLDER_PAYLOAD}"));
-            return false;
-        }
-        if !plan.prediction.decision.creates_work() && !has_predecessor {
-            let has_ttl = plan.prediction.held.as_ref().is_some_and(|held| held.ttl_ms.is_some());
-            let advice = if has_ttl { HELD_UNTIL_TTL } else { STILL_HELD };
-            self.skipped.add(advice, saved, format!("{} {advice}", predicted_sentences(&plan.prediction)));
-            return false;
-        }
-        let conflict = if self.yields_to_returned_job(saved, plan) {
-            Some(OTHER_IS_BACK)
-        } else {
-            match facts.reservations.reserve(saved, plan, has_predecessor) {
-                Ok(()) => None,
-                Err(Conflict::Key) => Some(SAME_KEY),
-                Err(Conflict::Id) => Some(SAME_ID),
-            }
-        };
-        if let Some(conflict) = conflict {
-            let reason = format!("{conflict}: on the Removed tab, or with `{}`.", text::selection(saved));
-            self.skipped.add(conflict, saved, reason);
-            return false;
-        }
-        if self.is_single && is_deferred.is_some() {
-            let warning = format!("The same change removed a later {later} with this key. {IS_OLDER}");
-            self.warnings.add(later, saved, warning);
-        }
-        facts.accepts_adds = true;
-        true
-    }
-
-    /// Returns whether an earlier undo has brought back the one job that this change restores for the add's key or custom ID.
-    fn yields_to_returned_job(&self, saved: &SavedJob, plan: &AddJob) -> bool {
-        // The last add with `replace`, and a deferred add, are meant to follow the other jobs.
-        let may_follow = is_throttled(plan) || plan.prediction.add.dedup.replace || saved.copy.is_deferred_add;
-        if self.is_single || may_follow || saved.replays > 0 {
-            return false;
-        }
-        let is_back = |is_failed| self.returned.has_job_of_change(saved, plan.request.job.id.as_deref(), is_failed);
-        // An undo prefers an unfinished job to a failed one.
-        is_back(false) || (saved.copy.job.state == JobState::Failed && is_back(true))
     }
 
     async fn record_prediction(
@@ -392,6 +333,12 @@ impl BringBack {
             if saved.copy.is_deferred_add && plan.prediction.held.is_none() && found.twin_id.is_some() {
                 found.twin = None;
                 earlier_job = earlier_job.or(found.twin_id.take());
+            }
+            if let Some(id) = found.twin_id.as_deref().filter(|_| is_separate_work(saved, plan)) {
+                found.twin = Some(format!(
+                    "Job {} has the same key. Both jobs will run, and this one can be the last.",
+                    code(id)
+                ));
             }
             let mut warnings = found.all();
             // Every job is checked for these, even one that needs no plan.
@@ -433,12 +380,12 @@ impl BringBack {
 
     /// Counts the skipped jobs, except those that are known to be back already.
     pub fn left_out(&self) -> u64 {
-        self.skipped.0.values().map(|(jobs, ..)| jobs).sum::<u64>() - self.already_back
+        self.skipped.len() as u64 - self.already_back
     }
 
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::from_iter(self.unsaved.clone());
-        warnings.extend(self.skipped.sentences("Skipped "));
+        warnings.extend(self.skip_remarks.sentences("Skipped "));
         warnings.extend(self.warnings.sentences(""));
         warnings.extend(self.older_copies.clone());
         warnings

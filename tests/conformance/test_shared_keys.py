@@ -1,0 +1,144 @@
+"""An undo of jobs that share a key leaves the work that would have run, and never deletes a newer job."""
+import time
+
+import pytest
+
+from conformance.drivers import HOUR
+from conformance.session import Refused
+from conformance.test_deferred_ids import deferring
+from conformance.test_restored_work import add_throttled, bring_back, remove_all, work
+from conformance.test_saved_jobs import SERVERS, confirm, copies, in_queue, on, rows, run, undo
+from conformance.test_saved_local import DEFERRING, push
+from kit.assertions import contains
+
+pytestmark = pytest.mark.usefixtures("shared_files")
+on_replacing = on("bullmq", "bunqueue", "onceover")
+DEBOUNCE = {"key": "k", "ttl": HOUR, "replace": True}
+CAVEAT = "An undo can skip a job"
+
+
+def add_debounced(t, *states):
+    """Adds jobs with one key, and returns their IDs. A release stands in for the end of each TTL."""
+    jobs = []
+    for number, state in enumerate(states):
+        jobs.append(t.server.add_in_state("q", state, data={"n": number}, **DEBOUNCE))
+        t.server.release("q", "k")
+        time.sleep(0.002)
+    return jobs
+
+
+def delayed(t):
+    return sorted(row["data"]["n"] for row in rows(*in_queue(t, "jobs", "--state", "delayed")))
+
+
+def advised_flags(output):
+    return output.split("`--change ")[1].split("`")[0].split()[1:]
+
+
+@on_replacing
+@pytest.mark.parametrize("first", ["with the others", "on its own"])
+def test_all_debounced_jobs_come_back(t, first):
+    jobs = add_debounced(t, "delayed", "delayed", "delayed")
+    command = remove_all(t, "delayed")
+    if first == "on its own":
+        bring_back([*command, "--removed", jobs[0]])
+    assert "deletes job" not in bring_back(command)
+    assert (delayed(t), t.server.data("q", t.server.owner("q", "k"))) == ([0, 1, 2], {"n": 2})
+    assert len({row["saved"]["change"] for row in copies(t.address) if "saved" in row}) == 1
+
+
+@on_replacing
+def test_a_failed_debounced_job_is_obsolete_only_if_a_later_one_exists(t):
+    add_debounced(t, "failed", "waiting", "waiting")
+    contains(bring_back(remove_all(t, "failed", "waiting"), code=3), "Brought back 2 jobs", "older payload")
+    assert work(t, 2) == [1, 2]
+
+
+@on_replacing
+def test_the_undo_of_a_removal_keeps_a_newer_job(t):
+    add_debounced(t, "delayed")
+    command = remove_all(t, "delayed")
+    newer = t.server.add("q", {"n": 9}, delay=HOUR, **DEBOUNCE)
+    output = bring_back(command, code=3)
+    contains(output, f"would delete job `{newer}`")
+    t.connect(allow_changes=True)
+    with pytest.raises(Refused) as refused:
+        t.rpc("bringBackPreview", id=command[command.index("--change") + 1])
+    contains(refused.value.message, "would delete job")
+    assert delayed(t) == [9]
+    contains(bring_back([*command, *advised_flags(output)]), f"Job `{newer}` was deleted")
+    assert delayed(t) == [0]
+
+
+@on_replacing
+def test_the_undo_of_an_add_replaces_that_add(t):
+    t.server.add("q", {"n": 0}, delay=HOUR, **DEBOUNCE)
+    output = run(*in_queue(t, "add", "--data", '{"n": 1}', "--key", "k", "--ttl", "1h", "--replace", "--delay", "1h", "--yes")).stderr
+    assert ([row["decision"] for row in undo(output)], delayed(t)) == (["replaced"], [0])
+
+
+@on("bullmq", "onceover")
+def test_the_undo_of_a_removal_keeps_a_newer_deferred_add(t):
+    t.server.add_in_state("q", "failed", data={"n": 0}, **deferring(t))
+    command = remove_all(t, "failed")
+    owner = t.server.add_in_state("q", "active", **deferring(t))
+    t.server.add("q", {"n": 9}, **deferring(t))
+    contains(bring_back(command, code=3), "would overwrite the key's deferred add")
+    t.server.complete("q", owner)
+    assert work(t, 1) == [9]
+
+
+@on("bullmq", "onceover")
+@pytest.mark.parametrize("state", ["failed", "waiting"])
+def test_the_latest_payload_comes_back_with_keep_last(t, state):
+    for number in range(3):
+        t.server.add_in_state("q", state, data={"n": number}, **deferring(t))
+        t.server.release("q", "k")
+        time.sleep(0.002)
+    command = remove_all(t, state)
+    for jobs in (1, 0):
+        bring_back(command, code=3)
+        assert work(t, jobs) == [2][:jobs]
+
+
+def test_a_deferred_add_is_later_than_its_owner_and_an_earlier_failure(broker):
+    with broker.connect() as wire:
+        push(wire, "failed", maxAttempts=1, **DEFERRING)
+        pulled = wire.call("PULL", queue="q", owner="worker")
+        wire.call("FAIL", id=pulled["job"]["id"], token=pulled["token"])
+        push(wire, "owner", **DEFERRING)
+        wire.call("PULL", queue="q", owner="worker")
+        push(wire, "deferred", **DEFERRING)
+        change = broker.rpc({"type": "obliterateQueue", "queue": "q"})["savedChange"]
+    contains(bring_back(["replay", "--port", broker.port, "--queue", "q", "--change", change, "--yes"], code=3), "A later deferred add")
+    assert [row["data"] for row in rows("jobs", "--port", broker.port)] == [{"v": "deferred"}]
+
+
+@on(*SERVERS)
+def test_a_removal_mentions_deduplication_only_for_jobs_with_keys(t):
+    t.server.add_in_state("q", "failed", key="k")
+    t.server.add("q")
+    assert CAVEAT not in run(*in_queue(t, "remove", "--all", "--state", "waiting"), code=1).stderr
+    for command in (("remove", "--all"), ("clean",)):
+        contains(" ".join(run(*in_queue(t, *command, "--state", "failed"), code=1).stderr.split()), CAVEAT)
+
+
+@on(*SERVERS)
+def test_another_job_of_a_throttle_key_is_not_called_the_same_work(t):
+    first = add_throttled(t, "waiting", "waiting")
+    output = run(*in_queue(t, "remove", first, "--yes")).stderr
+    t.connect(allow_changes=True)
+    warning = t.rpc("bringBackPreview", id=output.split()[-1])["warning"]
+    assert ("Both jobs will run" in warning, "twice" in warning) == (True, False)
+    confirm(t, "bringBack", id=output.split()[-1])
+    assert work(t, 2) == [1, 0]
+
+
+@on(*SERVERS)
+@pytest.mark.parametrize("state", ["waiting", "active"])
+def test_removing_the_keys_owner_is_advised_only_if_that_works(t, state):
+    t.server.add("q", key="k")
+    command = remove_all(t, "waiting")
+    owner = t.server.add_in_state("q", state, key="k")
+    is_advised = "remove the other job" in bring_back(command, code=3)
+    assert is_advised == (run(*in_queue(t, "remove", owner, "--yes"), code=None).returncode == 0)
