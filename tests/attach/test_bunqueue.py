@@ -50,6 +50,7 @@ def test_looked_into_and_changed(server, push):
     keys, note = server.ask("keys")
     same([(key["key"], key["verdict"]) for key in sorted(keys, key=lambda key: key["key"])], [("held", "rightful"), ("later", "rightful")])
     contains(note, "does not report when a key's TTL is extended")
+    assert "TTL" not in server.ask("jobs")[1]
     contains(server.ask("adds", code=1)[1], "bunqueue has no add log")
     same([job["id"] for job in server.ask("jobs", "--state", "failed")[0]], [failed])
     same(server.ask("jobs", "--queue", "q", "--id", held)[0][0]["data"], {"user": 42})

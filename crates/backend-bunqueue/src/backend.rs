@@ -15,8 +15,8 @@ use onceover_backend::{
     Add, AddEdits, AddRequest, AddResult, AddsMode, Backend, Blocker, Capabilities, Capability, CleanBatch, Cleaned,
     Cleanup, DeferredSearch, Error, ErrorKind, IdentityCheck, Intent, Job, JobAction, JobChange, JobDetail, JobField,
     JobIdScope, JobLinks, JobsQuery, Key, LOCAL_ONLY, LogSelection, OriginalAdd, Outcome, Pages, PreparedAdd, Queue,
-    QueueName, QueuePolicy, QueueUpdate, Schedule, SearchBudget, System, Target, TwinSearch, WaitingParent, Writer,
-    async_trait,
+    QueueName, QueuePolicy, QueueUpdate, Schedule, SearchBudget, System, Target, TwinSearch, UNREPORTED_EXTENSIONS,
+    WaitingParent, Writer, async_trait,
 };
 use std::sync::Arc;
 
@@ -102,9 +102,8 @@ impl Backend for BrokerBackend {
     }
 
     fn warnings(&self) -> Vec<String> {
-        let warning = "bunqueue does not report when a key's TTL is extended, so keys may be held longer than shown.";
         (self.client.kind() == ServerKind::Bunqueue)
-            .then(|| warning.to_owned())
+            .then(|| UNREPORTED_EXTENSIONS.to_owned())
             .into_iter()
             .chain(self.client.cache().hidden_queues_note.clone())
             .collect()

@@ -5,6 +5,9 @@ use crate::{Job, JobState, Omission, OmissionLog, QueueName, RowLimit, StuckReas
 /// An expiry that has moved by more than this between two reads was renewed. A TTL and the server's clock are not read at the
 /// same instant, so smaller differences mean nothing.
 pub const RENEWAL_MIN_MS: i64 = 250;
+/// One of the [`Backend::warnings`](crate::Backend::warnings). It matters only where a key's TTL does.
+pub const UNREPORTED_EXTENSIONS: &str =
+    "bunqueue does not report when a key's TTL is extended, so keys may be held longer than shown.";
 
 /// What an add is compared by.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]

@@ -108,7 +108,8 @@ pub use job::{
     Job, JobChange, JobDetail, JobField, JobOrder, JobOrigin, JobSearch, JobState, JobsQuery, ListedOptions, RowLinks,
 };
 pub use key::{
-    Assumption, Blocker, Dedup, Duplicates, JobIdScope, Key, KeyKind, Owner, RENEWAL_MIN_MS, Retention, Verdict,
+    Assumption, Blocker, Dedup, Duplicates, JobIdScope, Key, KeyKind, Owner, RENEWAL_MIN_MS, Retention,
+    UNREPORTED_EXTENSIONS, Verdict,
 };
 pub use key_health::{Doubt, KeyHealth, StuckReason};
 pub use list_cursor::ListCursor;

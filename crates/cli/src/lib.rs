@@ -34,7 +34,7 @@ use onceover_activity::Source;
 use onceover_activity::saved::{Archive, SavedJobs};
 use onceover_args::client::{Operation, Request, RuleAction};
 use onceover_backend::saved::with_store;
-use onceover_backend::{Backend, Error, ErrorKind};
+use onceover_backend::{Backend, Error, ErrorKind, UNREPORTED_EXTENSIONS};
 use onceover_connect::{AllQueues, ServerUrl};
 use onceover_terminal::{self as terminal, is_confirmed, note, progress};
 use onceover_views::text::words::plural;
@@ -106,9 +106,13 @@ async fn execute(request: Request) -> Result<u8, Error> {
 }
 
 /// Connects to a server and prints its warnings. `hint` is added to the error if the server is unreachable.
-async fn open(address: &ServerUrl, hint: Option<&str>) -> Result<AllQueues, Error> {
+async fn open(address: &ServerUrl, hint: Option<&str>, shows_ttls: bool) -> Result<AllQueues, Error> {
     let backend = open_quietly(address, hint).await?;
-    backend.warnings().iter().for_each(|warning| terminal::warn(warning));
+    for warning in backend.warnings() {
+        if shows_ttls || warning != UNREPORTED_EXTENSIONS {
+            terminal::warn(&warning);
+        }
+    }
     Ok(backend)
 }
 
@@ -119,11 +123,25 @@ async fn open_quietly(address: &ServerUrl, hint: Option<&str>) -> Result<AllQueu
     })
 }
 
+/// Returns whether a command's output can depend on a key's TTL.
+fn shows_ttls(operation: &Operation) -> bool {
+    !matches!(
+        operation,
+        Operation::Jobs(_)
+            | Operation::RemovedJob { .. }
+            | Operation::Change(_)
+            | Operation::Clean(..)
+            | Operation::SetPaused(..)
+            | Operation::EraseSaved(_)
+    )
+}
+
 async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<Archive>) -> Result<u8, Error> {
     let Request { address, address_hint, no_save, is_default_address, operation, .. } = request;
     let reads_default_broker = is_default_address && recorder.is_none();
+    let shows_ttls = shows_ttls(&operation);
     let connect = async || {
-        let backend = open(&address, address_hint).await?;
+        let backend = open(&address, address_hint, shows_ttls).await?;
         archive.set_server(server_key(&address, backend.server_ids()));
         if reads_default_broker && backend.known_queues().await.is_ok_and(|queues| queues.is_empty()) {
             note(NO_QUEUES);

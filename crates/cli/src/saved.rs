@@ -291,7 +291,7 @@ pub async fn replay_locally(
     args: &LocalReplayOptions,
     recorder: Option<&Recorder>,
 ) -> Result<u8, Error> {
-    let source = crate::open(&args.source, None).await?;
+    let source = crate::open(&args.source, None, false).await?;
     if local.system() != System::Onceover {
         return Err(not_onceover(local.title()));
     }

@@ -41,9 +41,8 @@ pub async fn forecast(backend: &Guarded, plan: &dyn Deletions) -> Option<CopiesN
     }
     if forecast.tied > 0 {
         let jobs = plural(forecast.tied, "job");
-        sentences.push(format!(
-            "{jobs} of a flow, schedule or group cannot be brought back from a copy, which can only be read."
-        ));
+        sentences
+            .push(format!("{jobs} of a flow, schedule or group cannot be brought back. The copy can still be read."));
     }
     if forecast.completed > 0 {
         sentences.push("Completed jobs are not saved.".to_owned());
@@ -83,7 +82,7 @@ pub fn receipt_warning(receipt: &Receipt) -> Option<String> {
 /// Says how many of a change's copies cannot be brought back.
 pub fn tied_note(archive: &Archive) -> Option<String> {
     let tied = archive.count_tied().ok().filter(|tied| *tied > 0)?;
-    Some(format!("{} belonged to a flow, schedule or group, and can only be read.", plural(tied, "saved job")))
+    Some(format!("{} belonged to a flow, schedule or group, and cannot be brought back.", plural(tied, "saved job")))
 }
 
 fn named_jobs(ids: &[String]) -> String {

@@ -105,7 +105,7 @@ impl Session {
         if let Some(server) = &*server {
             return Ok(server.clone());
         }
-        let backend = crate::open(&self.address, self.address_hint).await?;
+        let backend = crate::open(&self.address, self.address_hint, true).await?;
         Ok(server
             .insert(McpServer {
                 backend: Arc::new(backend),
