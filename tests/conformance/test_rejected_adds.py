@@ -36,6 +36,7 @@ def test_a_job_whose_id_a_parent_still_needs_does_not_block_the_others(t):
     block_id(t, "b")
     contains(run(*replay, code=3).stderr, "Brought back 2 jobs.", "Job `b`: ", "once the jobs that depend on")
     assert (waiting(t), rows("activity")[0]["detail"]) == (["a", "c"], "1 job could not be brought back.")
+    assert {row["id"]: row["reason"] for row in rows(*replay, code=3)} == {"a": "already-back", "b": "rejected", "c": "already-back"}
     t.server.complete("other", t.server.take("other"))
     run(*replay)
     assert waiting(t) == JOBS

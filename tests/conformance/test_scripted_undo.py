@@ -48,7 +48,18 @@ def test_an_add_that_replaces_a_job_has_the_change(t):
     add = in_queue(t, "add", "--data", "{}", "--key", "k", "--replace", "--delay", "1h", "--yes")
     [first] = rows(*add)
     [second] = rows(*add)
-    assert ("change" in first, outcomes(t, second["change"], 0)) == (False, {first["job"]: "replaced"})
+    [undone] = rows(*in_queue(t, "replay", "--change", second["change"], "--yes"))
+    assert ("change" in first, undone["id"]) == (False, first["job"])
+    assert outcomes(t, undone["change"], 0) == {second["job"]: "replaced"}
+
+
+@on("bullmq", "bunqueue")
+def test_no_advice_assumes_a_copy_that_was_not_saved(t):
+    for size in (1, TOO_LARGE):
+        t.server.release("q", "k")
+        t.server.add("q", {"text": "x" * size}, key="k", delay=HOUR)
+        [added] = rows(*in_queue(t, "add", "--data", "{}", "--key", "k", "--replace", "--yes"), ONCEOVER_SAVED_JOBS_MB="1")
+        assert ("bring it back" in added["why"], added.get("notSaved")) == ((True, None) if size == 1 else (False, 1))
 
 
 @on("bullmq", "bunqueue", "onceover")

@@ -1,11 +1,15 @@
 """An undo of jobs that share a key leaves the work that would have run, and never deletes a newer job."""
+import itertools
+import re
 import time
 
 import pytest
 
-from conformance.drivers import HOUR
+from conformance.driver_bunqueue_210 import SERVERS as NEW_BUNQUEUE
+from conformance.drivers import HOUR, Bunqueue
 from conformance.session import Refused
 from conformance.test_deferred_ids import deferring
+from conformance.test_replace_races import confirm_with_race
 from conformance.test_restored_work import add_throttled, bring_back, remove_all, work
 from conformance.test_saved_jobs import SERVERS, confirm, copies, in_queue, on, rows, run, undo
 from conformance.test_saved_local import DEFERRING, push
@@ -71,10 +75,81 @@ def test_the_undo_of_a_removal_keeps_a_newer_job(t):
 
 
 @on_replacing
-def test_the_undo_of_an_add_replaces_that_add(t):
+def test_both_jobs_run_after_the_advised_release(t):
+    add_debounced(t, "delayed")
+    command = remove_all(t, "delayed")
+    t.server.add("q", {"n": 9}, delay=HOUR, **DEBOUNCE)
+    contains(bring_back(command, code=3), "once the key `k` is free, or release the key first")
+    run(*in_queue(t, "release", "k", "--yes"))
+    bring_back(command)
+    assert delayed(t) == [0, 9]
+
+
+@on_replacing
+def test_the_undo_of_a_removal_keeps_a_job_that_takes_the_key_during_its_add(t):
+    add_debounced(t, "delayed")
+    change = remove_all(t, "delayed")[-2]
+    code, error, late = confirm_with_race(t, ["replay", "--change", change], lambda: t.server.add("q", {"n": 9}, delay=HOUR, **DEBOUNCE))
+    # Only bunqueue cannot refuse the add.
+    assert (code, delayed(t)) == ((0, [0, 9]) if isinstance(t.server, Bunqueue) else (3, [9]))
+    assert (f"`{late}` took the key" in error) == (code == 0)
+
+
+@on("bullmq")
+@pytest.mark.parametrize(("holder", "plans"), [("the first job", {"2"}), ("the program", {"3", None})])
+def test_a_key_that_expires_during_the_preview_skips_no_single_job(t, holder, plans):
+    def preview(reads):
+        """Lets the key expire after that many reads. Returns the number of planned adds, and whether the key was read so often."""
+        def on_request(chunk):
+            seen.extend([chunk] if b"bull:q:de:k" in chunk else [])
+            if len(seen) > reads:
+                t.server.redis("DEL", "bull:q:de:k")
+
+        seen = []
+        t.server.redis("SET", "bull:q:de:k", owner, "PX", HOUR)
+        t.proxy.on_request = on_request
+        planned = re.search(r"Bring back (\d) job", run(*in_queue(t, "replay", "--change", change), code=None).stderr)
+        return planned and planned[1], len(seen) > reads
+
+    first, *_ = add_debounced(t, "delayed", "delayed", "delayed")
+    change = remove_all(t, "delayed")[-2]
+    if holder == "the program":
+        t.server.add("q", {"n": 9}, delay=HOUR, **DEBOUNCE)
+    else:
+        run(*in_queue(t, "replay", "--removed", first, "--yes"))
+    owner = t.server.owner("q", "k")
+    found = set()
+    for reads in itertools.count():
+        planned, has_expired = preview(reads)
+        found.add(planned)
+        if not has_expired:
+            break
+    assert (found, reads > 2) == (plans, True)
+
+
+@on_replacing
+@pytest.mark.parametrize("is_replaced", [False, True])
+def test_the_undo_of_an_add_replaces_only_that_add(t, is_replaced):
     t.server.add("q", {"n": 0}, delay=HOUR, **DEBOUNCE)
     output = run(*in_queue(t, "add", "--data", '{"n": 1}', "--key", "k", "--ttl", "1h", "--replace", "--delay", "1h", "--yes")).stderr
-    assert ([row["decision"] for row in undo(output)], delayed(t)) == (["replaced"], [0])
+    if is_replaced:
+        t.server.add("q", {"n": 9}, delay=HOUR, **DEBOUNCE)
+    adds = undo(output, code=3 if is_replaced else 0)
+    assert ([row["decision"] for row in adds], delayed(t)) == (([], [9]) if is_replaced else (["replaced"], [0]))
+
+
+@pytest.mark.parametrize("server", [SERVERS["bullmq"], SERVERS["onceover"], NEW_BUNQUEUE["sqlite"]], ids=["bullmq", "onceover", "bunqueue"])
+@pytest.mark.parametrize("is_overwritten", [False, True])
+def test_the_undo_of_a_deferred_add_overwrites_only_that_add(t, is_overwritten):
+    owner = t.server.add_in_state("q", "active", **deferring(t))
+    t.server.add("q", {"n": 0}, **deferring(t))
+    [replay] = rows(*in_queue(t, "replay", owner, "--data", '{"n": 1}', "--yes"))
+    if is_overwritten:
+        t.server.add("q", {"n": 9}, **deferring(t))
+    [result] = rows(*in_queue(t, "replay", "--change", replay["change"], "--yes"), code=3 if is_overwritten else 0)
+    assert (replay["decision"], result["decision"]) == ("next.updated", "skipped" if is_overwritten else "next.updated")
+    t.server.complete("q", owner)
+    assert work(t, 1) == [9 if is_overwritten else 0]
 
 
 @on("bullmq", "onceover")

@@ -4,7 +4,7 @@ use crate::saved::text::forecast;
 use crate::why::recent_adds;
 use crate::{ActionError, queue_name};
 use onceover_backend::exact_json::find_long_decimal;
-use onceover_backend::saved::is_saving;
+use onceover_backend::saved::has_saved;
 use onceover_backend::status::{AddStatus, NewerWork, StatusList, StatusReport};
 use onceover_backend::{
     Add, AddEdits, AddJob, AddRequest, AddResult, AddTarget, Backend, Capability, Caveat, Consequence, Decision, Error,
@@ -40,7 +40,7 @@ impl AddReport {
                 Some(describe_owner(id))
             }
             // The add log's explanation already says this.
-            (Loss::DeferredAdd(_), _) if result.overwrote_deferred_add && result.logged.is_none() => {
+            (Loss::DeferredAdd(_), Decision::DeferredUpdated) if result.logged.is_none() => {
                 Some(" The existing deferred add was overwritten.".to_owned())
             }
             (Loss::FinishedJob(_, state, _), Decision::Created | Decision::Replaced) => {
@@ -125,7 +125,7 @@ pub async fn send(backend: &Guarded, plan: Plan<AddJob>) -> Result<AddReport, Ac
     if let Some(owner) = plain_owner
         && result.decision == Decision::Replaced
         && result.replaced.as_ref().is_none_or(|replaced| *replaced == owner)
-        && is_saving()
+        && has_saved(&owner)
     {
         result.notes.push(format!("Job `{owner}` had no `replace`, so remove the new job before you bring it back."));
     }

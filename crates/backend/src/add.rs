@@ -192,8 +192,6 @@ pub struct AddResult {
     pub replaced: Option<String>,
     /// The jobs that have lost the key to the new job, but still exist. [`Guarded`](crate::Guarded) takes, saves and removes these.
     pub former_owners: Vec<crate::FormerOwner>,
-    /// [`Guarded`](crate::Guarded) sets this.
-    pub overwrote_deferred_add: bool,
     /// Whether an add of several steps stopped halfway, as its notes explain. For example, a replaced owner may still be in the queue.
     pub is_partial: bool,
     /// [`Guarded`](crate::Guarded) takes and saves this.
@@ -211,7 +209,6 @@ impl AddResult {
             logged: None,
             replaced: None,
             former_owners: Vec::new(),
-            overwrote_deferred_add: false,
             is_partial: false,
             late_copy: None,
             notes: Vec::new(),

@@ -157,6 +157,21 @@ impl Guarded {
         }
     }
 
+    /// Identifies the payload of the deferred add under an add's key. Returns `None` if there is none, or if it cannot be read.
+    pub async fn deferred_digest(&self, plan: &AddJob) -> Option<String> {
+        let row = self.deferred_add_of(plan).await.ok()??;
+        self.read(self.backend.read_deferred_add(&row)).await.ok()??.job.data_digest()
+    }
+
+    /// Returns the [`JobCopy::displaced_by`](crate::saved::JobCopy::displaced_by) of the work that an add has deleted.
+    async fn successor(&self, plan: &AddJob, added: &AddResult) -> Option<String> {
+        match added.decision {
+            Decision::Created | Decision::Replaced => Some(added.job.clone()),
+            Decision::DeferredUpdated => self.deferred_digest(plan).await,
+            _ => None,
+        }
+    }
+
     pub(crate) async fn work_at_risk(&self, plan: &AddJob) -> Result<WorkAtRisk> {
         let mut jobs: Vec<Job> = plan.deletions().collect();
         let decision = plan.prediction.decision;
@@ -198,9 +213,8 @@ impl Guarded {
 
     pub(crate) async fn send_add(&self, plan: &AddJob, at_risk: WorkAtRisk) -> Result<Option<AddResult>> {
         let WorkAtRisk { mut jobs, has_leftover } = at_risk;
-        if let Ok(store) = current_store() {
-            store.record_add();
-        }
+        let store = current_store().ok().filter(|store| store.retention().is_some());
+        store.as_ref().inspect(|store| store.begin_add());
         let freed_id = self.free_job_id(&plan.prediction).await?;
         if freed_id.is_some() {
             jobs.retain(|job| job.state != JobState::Failed);
@@ -220,8 +234,9 @@ impl Guarded {
         let leftover = if has_leftover { jobs.pop() } else { None };
         // A broker's response has the same decision for the first deferred add and a later one. The owner can have changed meanwhile.
         let had_deferred_add = jobs.iter().any(|job| job.id == added.job && job.links.has_deferred_add);
-        added.overwrote_deferred_add = added.decision == Decision::DeferredUpdated
-            || (added.decision == Decision::Deferred && had_deferred_add && self.system() == System::Onceover);
+        if added.decision == Decision::Deferred && had_deferred_add && self.system() == System::Onceover {
+            added.decision = Decision::DeferredUpdated;
+        }
         let mut outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome_of_add(job, &added, &saved)).collect();
         if let Some(leftover) = leftover
             && let Ok(remaining) = self.read(self.backend.read_deferred_add(&leftover)).await
@@ -246,7 +261,12 @@ impl Guarded {
             }
         }
         saved.settle(Ok(&outcomes));
-        self.finish_replace(&plan.request.queue, &mut added).await;
+        self.finish_replace(&plan.request, &mut added).await;
+        if let Some(store) = store
+            && let Some(successor) = self.successor(plan, &added).await
+        {
+            store.finish_add(&successor);
+        }
         added.notes.extend(freed_id.map(|id| format!("The failed job `{id}` was deleted.")));
         Ok(Some(added))
     }
@@ -261,7 +281,7 @@ pub(crate) struct WorkAtRisk {
 
 fn outcome_of_add(job: &Job, added: &AddResult, saved: &Saved) -> Outcome {
     match (job.state, &added.decision) {
-        (JobState::Gone, _) if added.overwrote_deferred_add => Outcome::Applied,
+        (JobState::Gone, Decision::DeferredUpdated) => Outcome::Applied,
         (JobState::Failed, Decision::Created | Decision::Replaced) => Outcome::Applied,
         (JobState::Failed, Decision::Deferred | Decision::DeferredUpdated) => saved.defer_deletion(job, &added.job),
         _ if added.replaced.as_ref() == Some(&job.id) => Outcome::Applied,

@@ -2,8 +2,8 @@
 
 use crate::saved::ListOrder;
 use crate::{
-    AddResult, Backend, Decision, Error, ErrorKind, Guarded, Job, JobAction, JobChange, JobField, JobState, Loss,
-    Outcome, Prediction, QueueName, Refusal, Result, Target,
+    AddRequest, AddResult, Backend, Decision, Error, ErrorKind, Guarded, Job, JobAction, JobChange, JobField, JobState,
+    Loss, Outcome, Prediction, QueueName, Refusal, Result, Target,
 };
 
 /// The removal is tried again if the job is edited or changes its state.
@@ -19,8 +19,15 @@ pub struct FormerOwner {
 
 impl Guarded {
     /// Removes the jobs whose key an add has taken. The add has been applied, so a failure becomes a note.
-    pub(crate) async fn finish_replace(&self, queue: &QueueName, added: &mut AddResult) {
+    pub(crate) async fn finish_replace(&self, request: &AddRequest, added: &mut AddResult) {
+        let queue = &request.queue;
         for FormerOwner { id, job } in std::mem::take(&mut added.former_owners) {
+            if request.may_replace.as_ref().is_some_and(|ids| !ids.contains(&id)) {
+                added.notes.push(format!(
+                    "Job `{id}` took the key just before the add, and was kept. Its payload may be newer."
+                ));
+                continue;
+            }
             let removed = match job {
                 Ok(job) => self.remove_displaced(queue, &id, job.added_at, is_replaceable).await,
                 Err(error) => Err(error),

@@ -41,6 +41,8 @@ pub struct AddRequest {
     pub may_delete: Option<Vec<String>>,
     /// Whether the add must be refused if it could delete a deferred add that cannot be looked up.
     pub needs_deferred_add_check: bool,
+    /// The only jobs to remove after the add has taken their key, on a server that cannot check the owner. `None` allows any.
+    pub may_replace: Option<Vec<String>>,
 }
 
 /// Identifies a job, whose ID can be reused.

@@ -37,6 +37,11 @@ pub fn is_saving() -> bool {
     current_store().is_ok_and(|store| store.retention().is_some())
 }
 
+/// Returns whether the current change has saved a job with this ID.
+pub fn has_saved(id: &str) -> bool {
+    current_store().is_ok_and(|store| store.has_copy_with_id(id))
+}
+
 /// Corrects the copy of `job`, whose removal has deleted an edited version of it, or a new job with its ID. Only a backend whose server
 /// cannot check that in the same step calls this.
 pub fn amend_copy(job: &Job, removed: CopyRead) {
@@ -63,8 +68,14 @@ pub trait CopyStore: Send + Sync {
     /// Returns the free space in bytes, and the error for a copy that exceeds it.
     fn room(&self) -> Result<(u64, String), String>;
 
-    /// Records that this change is an add, so that its copies get [`JobCopy::is_displaced`].
-    fn record_add(&self);
+    /// Gives the copies that are saved from now on [`JobCopy::is_displaced`].
+    fn begin_add(&self);
+
+    /// Sets [`JobCopy::displaced_by`] for the copies that have been saved since [`CopyStore::begin_add`].
+    fn finish_add(&self, successor: &str);
+
+    /// Returns whether this change has a copy of a job with this ID. An error means no.
+    fn has_copy_with_id(&self, id: &str) -> bool;
 
     /// Stores copies whose removal is about to be sent, and returns the number of each. `now` is the server's time.
     fn save(&self, copies: &[JobCopy], order: ListOrder, now: i64) -> Vec<Result<i64, String>>;
@@ -135,6 +146,8 @@ pub struct JobCopy {
     pub owner: Option<String>,
     /// Whether an add has deleted the job, and not a removal. Only a copy that is read from the store has this.
     pub is_displaced: bool,
+    /// What that add has put in its place, if that is known: the ID of a job, or the [`Guarded::deferred_digest`] of a deferred add.
+    pub displaced_by: Option<String>,
     /// See [`AddRequest::is_bullmq`].
     pub is_bullmq: bool,
     pub is_lifo: bool,

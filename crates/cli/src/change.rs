@@ -9,6 +9,7 @@ use onceover_actions::jobs::CompletedJobs;
 use onceover_actions::{ActionError, jobs as actions, queue_name};
 use onceover_activity::saved::Archive;
 use onceover_args::jobs::ChangeOptions;
+use onceover_backend::saved::CopyStore;
 use onceover_backend::{
     Backend, ChangeJobs, Consequence, Error, ErrorKind, Guarded, Job, JobChange, JobState, JobsQuery, Omission,
     Outcome, Plan, Refusal, Selection, Target, join_list,

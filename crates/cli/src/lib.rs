@@ -183,7 +183,7 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<A
         Operation::EraseSaved(options) => saved::erase(&connect().await?, archive, options, recorder),
         Operation::ReplayLocally(options) => {
             saved::refuse_redis(&address).await?;
-            saved::replay_locally(&connect().await?, &options, recorder).await
+            saved::replay_locally(&connect().await?, archive, &options, recorder).await
         }
         Operation::Check(options) => {
             let server = if options.is_quiet { open_quietly(&address, address_hint).await? } else { connect().await? };

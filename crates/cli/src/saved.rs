@@ -68,7 +68,7 @@ pub async fn with_progress<T>(archive: &Archive, total: u64, change: impl Future
     }
 }
 
-/// Adds what a command has saved to its only JSON result.
+/// Adds what a command has saved so far to a JSON result.
 pub fn with_receipt(archive: &Archive, mut result: Value) -> Value {
     let receipt = archive.receipt();
     if receipt.saved > 0 {
@@ -160,7 +160,7 @@ pub async fn bring_back(
         plan.recheck(&copies).await?;
     }
     print_skipped(args.json, &plan.skipped);
-    let print = |job: &Job, report: &AddReport| print_add(args.json, job, report);
+    let print = |job: &Job, report: &AddReport| print_add(args.json, archive, job, report);
     let sent = with_progress(archive, plan.total(), plan.apply(&copies, &print)).await;
     recorder.inspect(|recorder| recorder.record_bring_back(&sent));
     print_skipped(args.json, &sent.unsent);
@@ -178,9 +178,9 @@ pub async fn bring_back(
     sent.error.map_or(Ok(code), Err)
 }
 
-fn print_add(json: bool, job: &Job, report: &AddReport) {
+fn print_add(json: bool, archive: &Archive, job: &Job, report: &AddReport) {
     let row = json!({ "id": job.id, "decision": report.result.decision.as_str(), "job": report.result.job });
-    print_result(json, &job.queue.in_json(row));
+    print_result(json, &with_receipt(archive, job.queue.in_json(row)));
 }
 
 fn print_skipped(json: bool, jobs: &[SkippedJob]) {
@@ -288,6 +288,7 @@ pub async fn refuse_redis(local: &ServerUrl) -> Result<(), Error> {
 
 pub async fn replay_locally(
     local: &AllQueues,
+    local_archive: &Archive,
     args: &LocalReplayOptions,
     recorder: Option<&Recorder>,
 ) -> Result<u8, Error> {
@@ -345,7 +346,7 @@ pub async fn replay_locally(
         return Ok(FAILURE);
     }
     adds::send(&backend, plan).await.map_or_else(exit_code, |report| {
-        print_add(args.json, &job, &report);
+        print_add(args.json, local_archive, &job, &report);
         note(&report.message);
         Ok(if report.is_created || report.is_deferred { 0 } else { CHANGED })
     })

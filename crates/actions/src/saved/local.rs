@@ -14,7 +14,6 @@ use onceover_views::text::words::code;
 use serde_json::Value;
 
 const REAL_DATA: &str = "A local worker will act on real data, and may send real messages or payments. The payload is stored in the local broker.";
-const KEY_IS_HELD: &str = "To run the job, first release its key on the local broker.";
 const CONVERTS_PAYLOAD: &str = "The payload has a value that the local broker converts, such as `undefined` or an invalid `Date`. The \
     local worker gets `null` or no field instead, which can hide the failure.";
 const QUEUE_OF_BULL: &str = "The job comes from BullMQ, but the local broker's queue with that name uses Bull. Obliterate the local queue first.";
@@ -138,8 +137,11 @@ impl LocalReplay {
                 predicted_sentences(&plan.prediction)
             );
             let mut warnings = vec![REAL_DATA.to_owned()];
-            if !plan.prediction.decision.creates_work() && plan.prediction.held.is_some() {
-                warnings.push(KEY_IS_HELD.to_owned());
+            if let Some(held) = plan.prediction.held.as_ref().filter(|_| !plan.prediction.decision.creates_work()) {
+                warnings.push(format!(
+                    "To run the job, first release its key on the local broker. The key is {}.",
+                    code(&held.key)
+                ));
             }
             if is_converted {
                 warnings.push(CONVERTS_PAYLOAD.to_owned());

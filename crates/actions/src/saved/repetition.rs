@@ -178,7 +178,7 @@ impl Repetition {
             ),
             Kind::Ambiguous => "If it is a different job, use `onceoverd replay` with `--again`.",
             Kind::Missing | Kind::MissingTwin => &format!(
-                "{}, so it may have run. If it was lost in a failover or restart instead, use `onceoverd replay` with `--again`, \
+                "{}, so it may have run, or been replaced. If it was lost in a failover or restart instead, use `onceoverd replay` with `--again`, \
                  which also repeats any such job that has run or was edited.",
                 text::MISSING
             ),

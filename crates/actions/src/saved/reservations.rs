@@ -1,7 +1,7 @@
 //! Decides which jobs of one change come back if they have the same key or custom ID.
 
 use super::Copies;
-use super::shared_key::{Predecessor, own_key};
+use super::shared_key::{Predecessor, is_free_after};
 use onceover_activity::saved::SavedJob;
 use onceover_backend::{AddJob, Backend, Capability, JobState, KeyKind, Result, hash_of};
 use std::collections::{HashMap, HashSet};
@@ -12,6 +12,8 @@ pub(super) struct Reservations {
     keys: HashMap<String, Holder>,
     /// The hashes of the custom IDs of the planned adds.
     ids: HashSet<u64>,
+    /// The keys that have kept a job from coming back, each with the kind of that remark.
+    pub(super) blocked: HashMap<String, &'static str>,
 }
 
 /// The copies with one key that are planned, or are already back.
@@ -32,16 +34,19 @@ pub(super) enum Conflict {
     Id,
 }
 
+/// Returns whether the add's key is held for a time, and not by a job. `keepLastIfActive` ignores the TTL.
+pub(super) fn has_time_window(plan: &AddJob) -> bool {
+    plan.request.job.ttl_ms.is_some() && !plan.prediction.add.dedup.keep_last
+}
+
 /// Returns whether other jobs with the add's key are separate work, which was added after the key's TTL had expired.
 pub(super) fn is_throttled(plan: &AddJob) -> bool {
-    let dedup = plan.prediction.add.dedup;
-    plan.request.job.ttl_ms.is_some() && !dedup.replace && !dedup.keep_last
+    has_time_window(plan) && !plan.prediction.add.dedup.replace
 }
 
 /// Works like [`is_throttled`], and includes debounced jobs. Those that were in the queue together would all have run.
 pub(super) fn is_separate_work(saved: &SavedJob, plan: &AddJob) -> bool {
-    let is_debounced = plan.request.job.ttl_ms.is_some() && !plan.prediction.add.dedup.keep_last;
-    is_throttled(plan) || (is_debounced && !saved.copy.is_displaced)
+    is_throttled(plan) || (has_time_window(plan) && !saved.copy.is_displaced)
 }
 
 impl Reservations {
@@ -81,7 +86,7 @@ impl Reservations {
             && let Some(number) = holder.back
             && let Some(back) = copies.get(number)?
         {
-            is_available = own_key(backend, &back, false).await?.is_some();
+            is_available = is_free_after(backend, &back).await?;
         }
         Ok(is_available.then_some(Predecessor { number: holder.number, is_planned: holder.is_planned }))
     }

@@ -27,6 +27,8 @@ pub(super) struct Step {
     pub replays: i64,
     /// The versions of the work that the preview allows the add to delete.
     pub losses: Vec<String>,
+    /// See [`AddRequest::may_replace`].
+    pub may_replace: Option<Vec<String>>,
     /// The job's add in a broker's log.
     pub seq: Option<u64>,
     /// The add that had replayed that add at the time of the preview.
@@ -63,7 +65,8 @@ pub(super) async fn send_batch(
     on_added: &(dyn Fn(&Job, &AddReport) + Sync),
 ) -> Result<()> {
     for step in steps {
-        match send(copies, step).await {
+        let mut reason = SkipReason::Changed;
+        match send(copies, step, &mut reason).await {
             Ok((job, report)) => {
                 progress.record(&report);
                 copies.archive.record_progress(1);
@@ -74,9 +77,9 @@ pub(super) async fn send_batch(
                 progress.unsent.extend(unsent(copies, step, SkipReason::AlreadyBack));
                 copies.archive.record_progress(1);
             }
-            Err(ActionError::Refused(reason)) => {
-                progress.skip(reason);
-                progress.unsent.extend(unsent(copies, step, SkipReason::Changed));
+            Err(ActionError::Refused(message)) => {
+                progress.skip(message);
+                progress.unsent.extend(unsent(copies, step, reason));
             }
             Err(ActionError::Unknown(message)) => return Err(Error::new(ErrorKind::Unconfirmed, message)),
             Err(ActionError::Backend(error)) => return Err(error),
@@ -113,7 +116,8 @@ async fn is_back_meanwhile(copies: &Copies, step: &Step) -> Result<bool> {
     }
 }
 
-async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionError> {
+/// Sets `reason` if the server rejects the add.
+async fn send(copies: &Copies, step: &Step, reason: &mut SkipReason) -> Result<(Job, AddReport), ActionError> {
     let refused = |reason: &str| ActionError::Refused(reason.to_owned());
     let saved = copies.get(step.number)?.filter(|saved| saved.change == step.change);
     let saved = saved.ok_or_else(|| refused("A copy was erased after the preview."))?;
@@ -130,10 +134,12 @@ async fn send(copies: &Copies, step: &Step) -> Result<(Job, AddReport), ActionEr
     let needs_delay =
         saved.copy.is_deferred_add || (saved.copy.job.runs_at.is_some() && !backend.system().is_on_redis());
     let now = if needs_delay { backend.prepare_step(backend.now()).await? } else { 0 };
-    let request = linked(backend.request_of_copy(&saved.copy, now)?, step.seq);
+    let mut request = linked(backend.request_of_copy(&saved.copy, now)?, step.seq);
+    request.may_replace.clone_from(&step.may_replace);
     // The preview does not check every add, and one that is invalid must not block the others.
-    let skip_if_invalid = |error: ActionError| match error {
+    let mut skip_if_invalid = |error: ActionError| match error {
         ActionError::Backend(error) if error.kind == ErrorKind::InvalidInput => {
+            *reason = SkipReason::Rejected;
             refused(&format!("Job {}: {}", code(&saved.copy.job.id), error.message))
         }
         other => other,

@@ -15,8 +15,17 @@ pub(super) struct Predecessor {
     pub is_planned: bool,
 }
 
+/// Returns whether a copy's key is free once [`release`] has been called.
+pub(super) async fn is_free_after(backend: &Guarded, saved: &SavedJob) -> Result<bool> {
+    let job = &saved.copy.job;
+    let Some(name) = &job.key else { return Ok(false) };
+    // In this order, a key that expires between the two reads counts as free.
+    Ok(own_key(backend, saved, false).await?.is_some()
+        || backend.key(&backend.queue_of_copy(&job.queue).to_string(), name).await?.is_none())
+}
+
 /// Returns a copy's key if the job that it came back as holds it, and no deferred add depends on it.
-pub(super) async fn own_key(backend: &Guarded, saved: &SavedJob, is_just_back: bool) -> Result<Option<Key>> {
+async fn own_key(backend: &Guarded, saved: &SavedJob, is_just_back: bool) -> Result<Option<Key>> {
     let job = &saved.copy.job;
     let (Some(name), Some(id)) = (&job.key, &saved.replayed_as) else { return Ok(None) };
     let queue = backend.queue_of_copy(&job.queue).to_string();

@@ -45,8 +45,8 @@ pub struct Archive {
     sequence: AtomicI64,
     /// Whether this change has saved a copy with a [`JobCopy::tie`].
     pub(super) has_ties: AtomicBool,
-    /// See [`CopyStore::record_add`].
-    is_add: AtomicBool,
+    /// The numbers of the copies that the current add has saved. `None` if the change is not an add.
+    displaced: Mutex<Option<Vec<i64>>>,
     receipt: Mutex<Receipt>,
     /// Whether the file has failed since the last batch was saved.
     is_failing: AtomicBool,
@@ -103,7 +103,7 @@ impl Archive {
             change: format!("c{:011x}", RandomState::new().hash_one(std::process::id()) >> 20),
             sequence: AtomicI64::new(1),
             has_ties: AtomicBool::new(false),
-            is_add: AtomicBool::new(false),
+            displaced: Mutex::default(),
             receipt: Mutex::default(),
             is_failing: AtomicBool::new(false),
         })
@@ -144,14 +144,6 @@ impl Archive {
         let query =
             "SELECT 1 FROM jobs WHERE queue IN (SELECT number FROM queues WHERE name = ?) AND id = ? AND change = ?";
         self.write(|connection| Ok(connection.prepare(query)?.exists((&job.queue.name, &job.id, &self.change))?))
-    }
-
-    /// Works like [`Archive::has_copy`], for a job in any queue. An error means no.
-    pub fn has_copy_with_id(&self, id: &str) -> bool {
-        // The condition on `queue` lets SQLite use the index.
-        let query = "SELECT 1 FROM jobs WHERE queue IN (SELECT number FROM queues) AND id = ? AND change = ?";
-        let exists = |connection: &mut Connection| Ok(connection.prepare_cached(query)?.exists((id, &self.change))?);
-        self.receipt.lock().saved > 0 && self.store.read(exists) == Ok(true)
     }
 
     fn insert(
@@ -212,7 +204,7 @@ impl Archive {
             }
             Ok(())
         };
-        bind(params![queue, self.change, crate::recording::now(), now, self.is_add.load(Ordering::Relaxed)])?;
+        bind(params![queue, self.change, crate::recording::now(), now, self.displaced.lock().is_some()])?;
         for copy in copies {
             let job = &copy.job;
             let (position, rank) = replay_order(copy, order, self.sequence.fetch_add(1, Ordering::Relaxed));
@@ -340,15 +332,36 @@ impl CopyStore for Archive {
         })
     }
 
-    fn record_add(&self) {
-        self.is_add.store(true, Ordering::Relaxed);
+    fn begin_add(&self) {
+        *self.displaced.lock() = Some(Vec::new());
+    }
+
+    fn finish_add(&self, successor: &str) {
+        let numbers = self.displaced.lock().replace(Vec::new()).unwrap_or_default();
+        for number in numbers {
+            let update = "UPDATE jobs SET displaced_by = ? WHERE number = ?";
+            // After an error, an undo of the whole change skips the job instead of replacing its successor.
+            let _ = self.write(|connection| Ok(connection.execute(update, (successor, number))?));
+        }
+    }
+
+    fn has_copy_with_id(&self, id: &str) -> bool {
+        // The condition on `queue` lets SQLite use the index.
+        let query = "SELECT 1 FROM jobs WHERE queue IN (SELECT number FROM queues) AND id = ? AND change = ?";
+        let exists = |connection: &mut Connection| Ok(connection.prepare_cached(query)?.exists((id, &self.change))?);
+        let has_saved = self.receipt.lock().saved > 0;
+        has_saved && self.store.read(exists) == Ok(true)
     }
 
     fn save(&self, copies: &[JobCopy], order: ListOrder, now: i64) -> Vec<Result<i64, String>> {
         self.has_ties.fetch_or(copies.iter().any(|copy| copy.tie.is_some()), Ordering::Relaxed);
         let saved = self.write(|connection| self.insert(connection, copies, order, now));
         self.is_failing.store(saved.is_err(), Ordering::Relaxed);
-        saved.unwrap_or_else(|error| vec![Err(error); copies.len()])
+        let numbers = saved.unwrap_or_else(|error| vec![Err(error); copies.len()]);
+        if let Some(displaced) = &mut *self.displaced.lock() {
+            displaced.extend(numbers.iter().flatten());
+        }
+        numbers
     }
 
     fn amend(&self, job: &Job, copy: Result<JobCopy, String>) {

@@ -53,8 +53,8 @@ const MIGRATIONS: [&str; 6] = [
     "CREATE TABLE unsaved (change TEXT PRIMARY KEY, jobs INTEGER NOT NULL) WITHOUT ROWID; PRAGMA user_version = 3",
     "ALTER TABLE jobs ADD owner TEXT; PRAGMA user_version = 4",
     "ALTER TABLE jobs ADD stalls INTEGER NOT NULL DEFAULT 0; PRAGMA user_version = 5",
-    // Earlier formats treated every copy like that of a job that an add has replaced.
-    "ALTER TABLE jobs ADD is_displaced INTEGER NOT NULL DEFAULT 1; PRAGMA user_version = 6",
+    // An add may have replaced the job of an earlier copy, so it does not count as separate work.
+    "ALTER TABLE jobs ADD is_displaced INTEGER NOT NULL DEFAULT 1; ALTER TABLE jobs ADD displaced_by TEXT; PRAGMA user_version = 6",
 ];
 
 pub(super) type Fallible<T> = Result<T, Box<dyn std::error::Error>>;

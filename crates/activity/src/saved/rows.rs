@@ -16,7 +16,7 @@ const UNSETTLED: &str = "status IN ('sent', 'present')";
 /// The columns after the number, queue, change and status.
 const COLUMNS: &str = "replays, replayed_as, id, name, state, key, attempts, priority, added_at, runs_at,
   started_at, finished_at, removed_at, error, data, options, packed, tie, is_deferred, is_bullmq, replay_added_at, owner, stalls,
-  is_displaced";
+  is_displaced, displaced_by";
 
 /// A queue that has copies. It appears once for each address and start of its server.
 #[derive(Clone, Debug)]
@@ -161,6 +161,7 @@ impl Selection {
             is_bullmq: row.get(23)?,
             owner: row.get(25)?,
             is_displaced: row.get(27)?,
+            displaced_by: row.get(28)?,
             ..JobCopy::default()
         };
         Ok(SavedJob {

@@ -58,8 +58,8 @@ impl SavingAdd {
         if !can_delete || archive.retention().is_none() {
             return Ok((send(None).await?, None));
         }
-        archive.record_add();
         let _replacing = replacing.lock().await;
+        archive.begin_add();
         let freeing = with_store(archive.clone(), backend.free_id_of_deferred_add(&self.request));
         // A failed job that cannot be removed now is saved below.
         let _ = Box::pin(freeing).await;
@@ -82,6 +82,9 @@ impl SavingAdd {
             };
             let outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome(job, &json, &saved)).collect();
             saved.settle(Ok(&outcomes[..]));
+            if let Some(id) = json["id"].as_str().filter(|_| json["replaced"].is_string()) {
+                archive.finish_add(id);
+            }
             if json["duplicate"] == "keepLast" && failed_version.is_some() {
                 *self.saved_version.lock() = failed_version;
             }

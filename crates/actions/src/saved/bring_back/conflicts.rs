@@ -4,7 +4,7 @@ use super::{BringBack, QueueFacts, SkipReason};
 use crate::saved::reservations::{Conflict, is_separate_work, is_throttled};
 use crate::saved::text;
 use onceover_activity::saved::SavedJob;
-use onceover_backend::{AddJob, JobState, Prediction};
+use onceover_backend::{AddJob, Guarded, JobState, KeyKind, Prediction};
 use onceover_views::text::decision::predicted_sentences;
 use onceover_views::text::words::code;
 
@@ -14,38 +14,29 @@ const SAME_ID: &str =
     "An earlier job of this change has the same ID. The copy is kept. Bring it back on its own once that ID is free";
 const OTHER_IS_BACK: &str = "Another job of this change has the same key or ID, and has already been brought back. The copy is kept. If \
     this job is separate work, bring it back on its own";
-const OLDER_PAYLOAD: &str = "The copy is kept. If its older payload may run last, bring it back on its own";
+const REPLACE_INSTEAD: &str = "To replace that work instead, bring the job back on its own";
+const OLDER_PAYLOAD: &str = "The copy is kept. To run its older payload anyway, bring it back on its own";
 pub(super) const IS_OLDER: &str = "This job has the older payload, and can run after the newer one or in its place.";
 
 impl BringBack {
     /// Returns whether to send an add. A duplicate is not sent, because it could extend a TTL.
-    pub(super) fn accept(
+    pub(super) async fn accept(
         &mut self,
+        backend: &Guarded,
         saved: &SavedJob,
         plan: &AddJob,
         facts: &mut QueueFacts,
         has_predecessor: bool,
     ) -> bool {
-        let on_its_own = |advice: &str| format!("{advice}: on the Removed tab, or with `{}`.", text::selection(saved));
         let is_deferred = self.superseded.get(&saved.number).copied();
         let later = if is_deferred == Some(true) { "deferred add" } else { "job" };
         let is_obsolete = is_deferred.is_some_and(|is_deferred| is_deferred || yields_to_later_job(saved, plan));
         if !self.is_single && (is_obsolete || (!has_predecessor && facts.reservations.has_later_job(saved))) {
-            let text = format!("A later {later} of this change has the same key. {}", on_its_own(OLDER_PAYLOAD));
+            let text = format!("A later {later} of this change has the same key. {}", on_its_own(saved, OLDER_PAYLOAD));
             self.skip(saved, SkipReason::Superseded, later, text);
             return false;
         }
-        if !plan.prediction.decision.creates_work() && !has_predecessor {
-            let (kind, advice) = advice_for_held_key(&plan.prediction);
-            let text = format!("{} The copy is kept. {advice}", predicted_sentences(&plan.prediction));
-            self.skip(saved, SkipReason::Blocked, kind, text);
-            return false;
-        }
-        // Only the undo of an add is meant to delete work.
-        if !self.is_single && !saved.copy.is_displaced && !has_predecessor && plan.prediction.deletes_unfinished_work()
-        {
-            let advice = on_its_own("The copy is kept. To replace that work anyway, bring the job back on its own");
-            self.skip(saved, SkipReason::Blocked, "deletes", format!("{} {advice}", would_delete(&plan.prediction)));
+        if !has_predecessor && self.skip_if_blocked(backend, saved, plan, facts).await {
             return false;
         }
         let conflict = if self.yields_to_returned_job(saved, plan) {
@@ -58,7 +49,7 @@ impl BringBack {
             }
         };
         if let Some(conflict) = conflict {
-            self.skip(saved, SkipReason::Superseded, conflict, on_its_own(conflict));
+            self.skip(saved, SkipReason::Superseded, conflict, on_its_own(saved, conflict));
             return false;
         }
         if self.is_single && is_deferred.is_some() {
@@ -66,6 +57,37 @@ impl BringBack {
             self.warnings.add(later, saved, warning);
         }
         facts.accepts_adds = true;
+        true
+    }
+
+    /// Skips a job whose key or ID is held on the server, and returns whether it did.
+    async fn skip_if_blocked(
+        &mut self,
+        backend: &Guarded,
+        saved: &SavedJob,
+        plan: &AddJob,
+        facts: &mut QueueFacts,
+    ) -> bool {
+        let prediction = &plan.prediction;
+        let blocked = &mut facts.reservations.blocked;
+        let (kind, text) = if !prediction.decision.creates_work() {
+            let (kind, advice) = advice_for_held_key(prediction);
+            (kind, format!("{} The copy is kept. {advice}", predicted_sentences(prediction)))
+        } else if !self.is_single && deletes_other_work(backend, saved, plan).await {
+            ("deletes", format!("{} {}", would_delete(prediction), on_its_own(saved, REPLACE_INSTEAD)))
+        } else if let Some(kind) = prediction.add.key.as_ref().and_then(|key| blocked.get(key)) {
+            // The key has expired during the preview. This job must not overtake the earlier one, whose text it shares.
+            (*kind, String::new())
+        } else {
+            return false;
+        };
+        if let Some(key) = &prediction.add.key
+            && is_separate_work(saved, plan)
+            && prediction.held.as_ref().is_some_and(|held| held.kind != KeyKind::JobId)
+        {
+            blocked.insert(key.clone(), kind);
+        }
+        self.skip(saved, SkipReason::Blocked, kind, text);
         true
     }
 
@@ -81,6 +103,20 @@ impl BringBack {
         // An undo prefers an unfinished job to a failed one.
         is_back(false) || (saved.copy.job.state == JobState::Failed && is_back(true))
     }
+}
+
+/// Returns whether the add would delete unfinished work that the copy's own change has not added.
+async fn deletes_other_work(backend: &Guarded, saved: &SavedJob, plan: &AddJob) -> bool {
+    let prediction = &plan.prediction;
+    let Some(own) = saved.copy.displaced_by.as_deref() else { return prediction.deletes_unfinished_work() };
+    if prediction.deletes_work_of(None) {
+        return backend.deferred_digest(plan).await.as_deref() != Some(own);
+    }
+    prediction.deletes_unfinished_work() && !prediction.deletes_work_of(Some(own))
+}
+
+fn on_its_own(saved: &SavedJob, advice: &str) -> String {
+    format!("{advice}: on the Removed tab, or with `{}`.", text::selection(saved))
 }
 
 /// Returns whether a later job with the same key makes this one obsolete.
@@ -110,9 +146,14 @@ fn advice_for_held_key(prediction: &Prediction) -> (&'static str, String) {
 }
 
 fn would_delete(prediction: &Prediction) -> String {
+    let key = code(prediction.add.key.as_deref().unwrap_or_default());
     let owner = prediction.held.as_ref().and_then(|held| held.owner.as_ref());
-    match owner.filter(|owner| prediction.deletes_work_of(Some(&owner.id))) {
-        Some(owner) => format!("Its add would delete job {}, whose payload may be newer.", code(&owner.id)),
-        None => "Its add would overwrite the key's deferred add, whose payload may be newer.".to_owned(),
-    }
+    let (loss, release) = match owner.filter(|owner| prediction.deletes_work_of(Some(&owner.id))) {
+        Some(owner) => (format!("delete job {}", code(&owner.id)), ", or release the key first"),
+        // A release can delete a deferred add.
+        None => ("overwrite the key's deferred add".to_owned(), ""),
+    };
+    format!(
+        "Its add would {loss}, whose payload may be newer. The copy is kept. To run both, try again once the key {key} is free{release}."
+    )
 }

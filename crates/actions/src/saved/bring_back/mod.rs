@@ -11,7 +11,7 @@ use super::original_adds::OriginalAdds;
 use super::presence::{self, CountedJobs, Presence, unfinished_owner};
 use super::progress::ALREADY_BACK;
 use super::repetition::Repetition;
-use super::reservations::{Reservations, is_separate_work, is_throttled};
+use super::reservations::{Reservations, has_time_window, is_throttled};
 use super::send::{Step, linked, reach_primaries, send_batch};
 use super::{Copies, Progress, explain_missing, storage, text};
 use crate::adds::{self, AddReport, Warnings};
@@ -187,6 +187,7 @@ impl BringBack {
             change: saved.change.clone(),
             replays: saved.replays,
             losses: Vec::new(),
+            may_replace: (!self.is_single).then(|| Vec::from_iter(saved.copy.displaced_by.clone())),
             seq: original.map(|add| add.seq),
             logged_replay: None,
             predecessor: None,
@@ -217,7 +218,7 @@ impl BringBack {
         if can_be_duplicate || !facts.accepts_adds {
             let plan = backend.plan_request(&request, &AddEdits::default()).await?;
             step.predecessor = facts.reservations.predecessor(copies, saved, &plan).await?;
-            if !self.accept(saved, &plan, facts, step.predecessor.is_some()) {
+            if !self.accept(backend, saved, &plan, facts, step.predecessor.is_some()).await {
                 return Ok(());
             }
             if step.predecessor.is_some() {
@@ -334,7 +335,7 @@ impl BringBack {
                 found.twin = None;
                 earlier_job = earlier_job.or(found.twin_id.take());
             }
-            if let Some(id) = found.twin_id.as_deref().filter(|_| is_separate_work(saved, plan)) {
+            if let Some(id) = found.twin_id.as_deref().filter(|_| has_time_window(plan)) {
                 found.twin = Some(format!(
                     "Job {} has the same key. Both jobs will run, and this one can be the last.",
                     code(id)
