@@ -4,7 +4,7 @@ import contextlib
 import pytest
 
 from attach.test_move_safety import job_ids, move
-from conformance.driver_bunqueue_210 import Bunqueue210
+from conformance.driver_bunqueue_210 import IS_INSTALLED, Bunqueue210
 from conformance.drivers import HOUR
 from conformance.session import Session
 from conformance.test_new_bunqueue import add, deferred_value, saved, start_owner
@@ -12,7 +12,7 @@ from conformance.test_postgres_keys import add_backlog, bury, start_postgres
 from conformance.test_saved_jobs import in_queue, rows, run
 from kit.assertions import contains
 from kit.prompt import Prompt
-from kit.proxy import Proxy
+from kit.proxy import Proxy, Relay
 
 pytestmark = pytest.mark.usefixtures("own_activity_log")
 UNCHECKED = "Cannot check whether the key has a deferred add"
@@ -110,18 +110,29 @@ def release_listed_key(t, owner):
 
 @pytest.mark.parametrize("is_undo", [False, True], ids=["add", "undo"])
 def test_an_add_is_not_sent_if_the_owner_is_lost_from_view_after_the_preview(t, is_undo):
+    def keep_first_owner(command, forward):
+        """The server names the real owner once it has reloaded its jobs, which it can do at any time."""
+        response = forward(command)
+        if command["cmd"] == "GetDeduplicationJobId":
+            response["data"] = first_owners.setdefault(command["deduplicationId"], response["data"])
+        return response
+
+    first_owners = {}
     t.server.complete("q", start_owner(t))
     command = ["add", "--key", "k", "--data", "{}"]
     if is_undo:
         removed = t.server.add("q", key="k")
         command = ["replay", "--change", run(*in_queue(t, "remove", removed, "--yes")).stderr.split()[-1]]
-    prompt = Prompt(*in_queue(t, *command))
-    owner = requeue_with_expired_key(t, backoff=HOUR)
-    bury(t, delay=2 * HOUR)
-    code, _, error = prompt.confirm()
-    contains(error, "can no longer be looked up")
-    assert (code, t.server.record(owner)["uniqueKey"], deferred_value(t, owner)) == (3 if is_undo else 1, "k", "deferred")
-    contains(run(*in_queue(t, *command), code=1).stderr, UNCHECKED)
+    with Relay(t.server.server.port, keep_first_owner, lambda sent: sent.get("id") == "onceover-probe") as relay:
+        # The relay for an older server cannot be combined with another one.
+        t.address = t.server.address(port=relay.port) if IS_INSTALLED else t.address
+        prompt = Prompt(*in_queue(t, *command))
+        owner = requeue_with_expired_key(t, backoff=HOUR)
+        bury(t, delay=2 * HOUR)
+        code, _, error = prompt.confirm()
+        contains(error, "can no longer be looked up")
+        assert (code, t.server.record(owner)["uniqueKey"], deferred_value(t, owner)) == (3 if is_undo else 1, "k", "deferred")
+        contains(run(*in_queue(t, *command), code=1).stderr, UNCHECKED)
 
 
 def test_an_undo_says_for_which_jobs_it_cannot_rule_out_a_deferred_add(t):

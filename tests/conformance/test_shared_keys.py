@@ -12,7 +12,7 @@ from conformance.test_deferred_ids import deferring
 from conformance.test_replace_races import confirm_with_race
 from conformance.test_restored_work import add_throttled, bring_back, remove_all, work
 from conformance.test_saved_jobs import SERVERS, confirm, copies, in_queue, on, rows, run, undo
-from conformance.test_saved_local import DEFERRING, push
+from conformance.test_saved_local import DEFERRING, REPLACING, push
 from kit.assertions import contains
 
 pytestmark = pytest.mark.usefixtures("shared_files")
@@ -196,6 +196,18 @@ def test_a_removal_mentions_deduplication_only_for_jobs_with_keys(t):
     assert CAVEAT not in run(*in_queue(t, "remove", "--all", "--state", "waiting"), code=1).stderr
     for command in (("remove", "--all"), ("clean",)):
         contains(" ".join(run(*in_queue(t, *command, "--state", "failed"), code=1).stderr.split()), CAVEAT)
+    t.connect(allow_changes=True)
+    preview = t.rpc("jobsPreview", action="remove", jobs={"by": "ids", "ids": [t.id(t.server.add("q", key="other"))]})
+    contains(preview["copies"]["text"], CAVEAT)
+
+
+def test_a_drain_mentions_deduplication_and_an_add_does_not(broker):
+    with broker.connect() as wire:
+        push(wire, "first", **REPLACING)
+    preview = broker.rpc({"type": "jobsPreview", "action": "drain", "jobs": {"by": "matching", "queue": "q", "filter": ""}})
+    contains(preview["copies"]["text"], CAVEAT)
+    output = bring_back(["add", "--port", broker.port, "q", "--key", "k", "--replace", "--data", "{}"], code=1)
+    assert ("A copy will be kept" in output, CAVEAT in output) == (True, False)
 
 
 @on(*SERVERS)

@@ -1,6 +1,6 @@
 //! Lists the jobs and deferred adds that each kind of plan deletes.
 
-use crate::saved::named_job;
+use crate::saved::{named_job, needs_copy};
 use crate::{
     AddJob, ChangeJobs, CleanJobs, Consequence, Job, JobChange, JobState, Key, ListedJob, Loss, PurgeQueue, QueueName,
     ReleaseKeys, RemoveFlow, Target,
@@ -12,6 +12,11 @@ type Rows<'a> = Box<dyn Iterator<Item = Job> + Send + 'a>;
 pub trait Deletions: Sync {
     /// Returns the deleted jobs. `links.has_deferred_add` is set if a deferred add is deleted too, or for a gone job instead.
     fn deletions(&self) -> Rows<'_>;
+
+    /// Returns whether a deleted job is known to have a key, so that deduplication could keep it from coming back.
+    fn can_undo_be_blocked(&self) -> bool {
+        self.deletions().any(|job| job.links.has_deferred_add || (job.key.is_some() && needs_copy(job.state)))
+    }
 }
 
 pub(crate) fn with_deferred_add(mut job: Job, has_deferred_add: bool) -> Job {
@@ -62,6 +67,10 @@ impl Deletions for PurgeQueue {
     fn deletions(&self) -> Rows<'_> {
         Box::new(self.jobs.iter().map(|job| of_listed(&self.queue, job)))
     }
+
+    fn can_undo_be_blocked(&self) -> bool {
+        self.jobs.iter().any(|job| job.has_deferred_add || (job.holds_key && needs_copy(job.state)))
+    }
 }
 
 impl Deletions for RemoveFlow {
@@ -104,5 +113,10 @@ impl Deletions for AddJob {
             }
             Loss::KeyTtl => None,
         }))
+    }
+
+    /// The undo replaces the add's own job.
+    fn can_undo_be_blocked(&self) -> bool {
+        false
     }
 }

@@ -281,8 +281,6 @@ pub struct Forecast {
     pub unsaved: u64,
     /// The jobs with a [`Tie`], which cannot be brought back.
     pub tied: u64,
-    /// Whether a job is known to have a deduplication key.
-    pub has_keys: bool,
     /// The completed jobs, which get no copies.
     pub completed: u64,
     /// Why the first unsaved job cannot be saved.
@@ -357,7 +355,6 @@ impl Guarded {
                     forecast.unsaved += (sizes.len() + jobs.len()) as u64;
                     continue;
                 }
-                forecast.has_keys |= !sizes.is_empty() || jobs.iter().any(|job| job.key.is_some());
                 forecast.tied += jobs.iter().filter(|job| job.links.is_tied).count() as u64;
                 let measured = self.read(self.backend.payload_sizes(&jobs)).await;
                 sizes.extend(measured.unwrap_or_else(|error| vec![Err(error); jobs.len()]));

@@ -36,7 +36,7 @@ pub async fn forecast(backend: &Guarded, plan: &dyn Deletions) -> Option<CopiesN
         }
         (Some(period), jobs) => sentences.push(format!("{} will be kept {period}.", copies_of(jobs))),
     }
-    if forecast.has_keys && forecast.saved > 0 {
+    if forecast.saved > 0 && plan.can_undo_be_blocked() {
         sentences.push("An undo can skip a job if another job has the same key.".to_owned());
     }
     if forecast.tied > 0 {
