@@ -424,3 +424,10 @@ def test_a_preview_does_not_read_each_job_to_find_an_erased_key(t):
     t.proxy.on_request = requests.append
     run(*in_queue(t, "retry", failed, "--yes"))
     assert 0 < b"".join(requests).count(b"\xa6GetJob") < 10
+
+
+def test_the_undo_of_an_add_replaces_that_add(t):
+    t.server.add("q", {"n": 0}, key="k", replace=True, delay=HOUR)
+    [first] = rows(*in_queue(t, "add", "--data", '{"n": 1}', "--key", "k", "--replace", "--delay", "1h", "--yes"))
+    [undone] = rows(*in_queue(t, "replay", "--change", first["change"], "--yes"))
+    assert (undone["decision"], [job["data"] for job in rows(*in_queue(t, "jobs"))]) == ("replaced", [{"n": 0}])

@@ -74,6 +74,25 @@ def test_the_undo_of_a_removal_keeps_a_newer_job(t):
     assert delayed(t) == [0]
 
 
+@on("bunqueue", "onceover")
+def test_the_undo_of_a_removal_keeps_a_newer_failed_job_with_its_id(t):
+    t.server.add("q", {"n": 0}, jobId="sync")
+    command = remove_all(t, "waiting")
+    t.server.add_in_state("q", "failed", data={"n": 9}, jobId="sync")
+    output = bring_back(command, code=3)
+    assert ("would delete the failed job `sync`" in output, t.server.state("q", "sync")) == (True, "failed")
+    bring_back([*command, *advised_flags(output)])
+    assert work(t, 1) == [0]
+
+
+@on("bunqueue")
+def test_a_running_owner_is_not_reported_as_a_late_job(t):
+    add_debounced(t, "delayed")
+    command = remove_all(t, "delayed")
+    t.server.add_in_state("q", "active", **DEBOUNCE)
+    assert ("was kept" in bring_back(command), delayed(t)) == (False, [0])
+
+
 @on_replacing
 def test_both_jobs_run_after_the_advised_release(t):
     add_debounced(t, "delayed")
@@ -92,7 +111,7 @@ def test_the_undo_of_a_removal_keeps_a_job_that_takes_the_key_during_its_add(t):
     code, error, late = confirm_with_race(t, ["replay", "--change", change], lambda: t.server.add("q", {"n": 9}, delay=HOUR, **DEBOUNCE))
     # Only bunqueue cannot refuse the add.
     assert (code, delayed(t)) == ((0, [0, 9]) if isinstance(t.server, Bunqueue) else (3, [9]))
-    assert (f"`{late}` took the key" in error) == (code == 0)
+    assert (f"`{late}` had taken the key" in error) == (code == 0)
 
 
 @on("bullmq")

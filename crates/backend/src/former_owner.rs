@@ -23,9 +23,9 @@ impl Guarded {
         let queue = &request.queue;
         for FormerOwner { id, job } in std::mem::take(&mut added.former_owners) {
             if request.may_replace.as_ref().is_some_and(|ids| !ids.contains(&id)) {
-                added.notes.push(format!(
-                    "Job `{id}` took the key just before the add, and was kept. Its payload may be newer."
-                ));
+                if job.ok().is_none_or(|job| is_replaceable(job.state)) {
+                    added.notes.push(format!("Job `{id}` had taken the key, and was kept. Its payload may be newer."));
+                }
                 continue;
             }
             let removed = match job {

@@ -350,7 +350,7 @@ impl CopyStore for Archive {
         let query = "SELECT 1 FROM jobs WHERE queue IN (SELECT number FROM queues) AND id = ? AND change = ?";
         let exists = |connection: &mut Connection| Ok(connection.prepare_cached(query)?.exists((id, &self.change))?);
         let has_saved = self.receipt.lock().saved > 0;
-        has_saved && self.store.read(exists) == Ok(true)
+        has_saved && self.write(exists) == Ok(true)
     }
 
     fn save(&self, copies: &[JobCopy], order: ListOrder, now: i64) -> Vec<Result<i64, String>> {

@@ -4,7 +4,7 @@ use super::{BringBack, QueueFacts, SkipReason};
 use crate::saved::reservations::{Conflict, is_separate_work, is_throttled};
 use crate::saved::text;
 use onceover_activity::saved::SavedJob;
-use onceover_backend::{AddJob, Guarded, JobState, KeyKind, Prediction};
+use onceover_backend::{AddJob, Guarded, JobState, KeyKind, Loss, Prediction};
 use onceover_views::text::decision::predicted_sentences;
 use onceover_views::text::words::code;
 
@@ -34,6 +34,17 @@ impl BringBack {
         if !self.is_single && (is_obsolete || (!has_predecessor && facts.reservations.has_later_job(saved))) {
             let text = format!("A later {later} of this change has the same key. {}", on_its_own(saved, OLDER_PAYLOAD));
             self.skip(saved, SkipReason::Superseded, later, text);
+            return false;
+        }
+        if !self.is_single
+            && let Some(id) = other_failed_job(saved, &plan.prediction)
+        {
+            let text = format!(
+                "Its add would delete the failed job {}, whose payload may be newer. The copy is kept. {}",
+                code(id),
+                on_its_own(saved, REPLACE_INSTEAD)
+            );
+            self.skip(saved, SkipReason::Blocked, "failed job", text);
             return false;
         }
         if !has_predecessor && self.skip_if_blocked(backend, saved, plan, facts).await {
@@ -113,6 +124,14 @@ async fn deletes_other_work(backend: &Guarded, saved: &SavedJob, plan: &AddJob) 
         return backend.deferred_digest(plan).await.as_deref() != Some(own);
     }
     prediction.deletes_unfinished_work() && !prediction.deletes_work_of(Some(own))
+}
+
+/// Returns the failed job that the add would delete by reusing its ID, unless the copy's own change has added that job.
+fn other_failed_job<'a>(saved: &SavedJob, prediction: &'a Prediction) -> Option<&'a str> {
+    prediction.losses.iter().find_map(|loss| match loss {
+        Loss::FinishedJob(id, JobState::Failed, _) if saved.copy.displaced_by.as_ref() != Some(id) => Some(id.as_str()),
+        _ => None,
+    })
 }
 
 fn on_its_own(saved: &SavedJob, advice: &str) -> String {

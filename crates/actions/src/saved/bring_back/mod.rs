@@ -20,7 +20,9 @@ use onceover_activity::saved::{Returned, SavedJob, Selection};
 use onceover_backend::batch_checks::in_batch;
 use onceover_backend::budget::BATCH_SIZE;
 use onceover_backend::saved::Tie;
-use onceover_backend::{AddEdits, AddJob, Backend, BoxFuture, Error, ErrorKind, Guarded, Job, QueueName, Result};
+use onceover_backend::{
+    AddEdits, AddJob, AddRequest, Backend, BoxFuture, Error, ErrorKind, Guarded, Job, QueueName, Result,
+};
 use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::decision::predicted_sentences;
 use onceover_views::text::status::redundant_flow_note;
@@ -215,22 +217,10 @@ impl BringBack {
             return Ok(());
         }
         let can_be_duplicate = job.key.is_some() || request.job.id.is_some();
-        if can_be_duplicate || !facts.accepts_adds {
-            let plan = backend.plan_request(&request, &AddEdits::default()).await?;
-            step.predecessor = facts.reservations.predecessor(copies, saved, &plan).await?;
-            if !self.accept(backend, saved, &plan, facts, step.predecessor.is_some()).await {
-                return Ok(());
-            }
-            if step.predecessor.is_some() {
-                self.warnings.add(SHARES_KEY, saved, SHARES_KEY);
-            }
-            // Otherwise, the prediction is for a key that will have been released.
-            if step.predecessor.is_none() || !plan.prediction.deletes_unfinished_work() {
-                step.losses = plan.prediction.loss_versions();
-                if plan.prediction.decision.creates_work() {
-                    self.record_prediction(copies, saved, &plan, step.predecessor.is_some()).await?;
-                }
-            }
+        if (can_be_duplicate || !facts.accepts_adds)
+            && !self.check_add(copies, saved, &request, facts, &mut step).await?
+        {
+            return Ok(());
         }
         if can_be_duplicate {
             self.warnings.add(KEY_WAS_FREE, saved, KEY_WAS_FREE);
@@ -251,6 +241,35 @@ impl BringBack {
         self.removed_at = self.removed_at.max(job.removed_at);
         self.steps.push(step);
         Ok(())
+    }
+
+    /// Predicts a job's add, and completes its step. Returns `false` if the job is skipped.
+    async fn check_add(
+        &mut self,
+        copies: &Copies,
+        saved: &SavedJob,
+        request: &AddRequest,
+        facts: &mut QueueFacts,
+        step: &mut Step,
+    ) -> Result<bool> {
+        let backend = copies.backend(&saved.copy.job.queue)?;
+        let plan = backend.plan_request(request, &AddEdits::default()).await?;
+        step.predecessor = facts.reservations.predecessor(copies, saved, &plan).await?;
+        let has_predecessor = step.predecessor.is_some();
+        if !self.accept(backend, saved, &plan, facts, has_predecessor).await {
+            return Ok(false);
+        }
+        if has_predecessor {
+            self.warnings.add(SHARES_KEY, saved, SHARES_KEY);
+        }
+        // Otherwise, the prediction is for a key that will have been released.
+        if !has_predecessor || !plan.prediction.deletes_unfinished_work() {
+            step.losses = plan.prediction.loss_versions();
+            if plan.prediction.decision.creates_work() {
+                self.record_prediction(copies, saved, &plan, has_predecessor).await?;
+            }
+        }
+        Ok(true)
     }
 
     async fn skip_tied(&mut self, backend: &Guarded, saved: &SavedJob, tie: Tie, facts: &QueueFacts) {
