@@ -382,14 +382,13 @@ def test_a_replace_says_what_its_undo_needs(t, replace):
 @on("bunqueue")
 def test_the_undo_of_several_jobs_reports_what_it_has_replaced(t, file):
     t.server.add("q", key="k", replace=True)
-    t.server.add("q")
-    change = re.search(r"--change (\w+)", run(*in_queue(t, "remove", "--all", "--state", "waiting", "--yes")).stderr)[1]
-    newer = t.server.add("q", key="k")
-    # The copies stand in for those of a recovery, whose adds can replace several jobs.
+    [added] = rows(*in_queue(t, "add", "--key", "k", "--replace", "--data", "{}", "--yes"))
+    run(*in_queue(t, "remove", t.server.add("q"), "--yes"))
+    # Together, the two changes stand in for a recovery, whose adds can replace several jobs.
     with contextlib.closing(sqlite3.connect(file, timeout=60)) as database, database:
-        database.execute("UPDATE jobs SET is_displaced = TRUE, displaced_by = ?", [newer])
-    result = run(*in_queue(t, "replay", "--change", change, "--yes")).stderr
-    contains(result, "Brought back 2 jobs. Replaced 1 other job", f"{newer}` had no `replace`")
+        database.execute("UPDATE jobs SET change = ?", [added["change"]])
+    result = run(*in_queue(t, "replay", "--change", added["change"], "--yes")).stderr
+    contains(result, "Brought back 2 jobs. Replaced 1 other job")
 
 
 @on("bullmq")

@@ -9,11 +9,12 @@ from conformance.driver_bunqueue_210 import SERVERS as NEW_BUNQUEUE
 from conformance.drivers import HOUR, Bunqueue
 from conformance.session import Refused
 from conformance.test_deferred_ids import deferring
-from conformance.test_replace_races import confirm_with_race
+from conformance.test_replace_races import confirm_with_race, edit
 from conformance.test_restored_work import add_throttled, bring_back, remove_all, work
 from conformance.test_saved_jobs import SERVERS, confirm, copies, in_queue, on, rows, run, undo
 from conformance.test_saved_local import DEFERRING, REPLACING, push
 from kit.assertions import contains
+from kit.rest import Client
 
 pytestmark = pytest.mark.usefixtures("shared_files")
 on_replacing = on("bullmq", "bunqueue", "onceover")
@@ -107,10 +108,11 @@ def test_both_jobs_run_after_the_advised_release(t):
 @on_replacing
 def test_the_undo_of_a_removal_keeps_a_job_that_takes_the_key_during_its_add(t):
     add_debounced(t, "delayed")
+    t.server.add("q", {"n": 5}, delay=2 * HOUR)
     change = remove_all(t, "delayed")[-2]
     code, error, late = confirm_with_race(t, ["replay", "--change", change], lambda: t.server.add("q", {"n": 9}, delay=HOUR, **DEBOUNCE))
     # Only bunqueue cannot refuse the add.
-    assert (code, delayed(t)) == ((0, [0, 9]) if isinstance(t.server, Bunqueue) else (3, [9]))
+    assert (code, delayed(t)) == ((0, [0, 5, 9]) if isinstance(t.server, Bunqueue) else (3, [5, 9]))
     assert (f"`{late}` had taken the key" in error) == (code == 0)
 
 
@@ -147,14 +149,44 @@ def test_a_key_that_expires_during_the_preview_skips_no_single_job(t, holder, pl
 
 
 @on_replacing
-@pytest.mark.parametrize("is_replaced", [False, True])
-def test_the_undo_of_an_add_replaces_only_that_add(t, is_replaced):
+@pytest.mark.parametrize("since", ["nothing", "replaced", "ID reused", "edited"])
+def test_the_undo_of_an_add_replaces_only_that_add(t, since):
     t.server.add("q", {"n": 0}, delay=HOUR, **DEBOUNCE)
-    output = run(*in_queue(t, "add", "--data", '{"n": 1}', "--key", "k", "--ttl", "1h", "--replace", "--delay", "1h", "--yes")).stderr
-    if is_replaced:
+    options = ["--job-id", "own", "--key", "k", "--ttl", "1h", "--replace", "--delay", "1h"]
+    output = run(*in_queue(t, "add", "--data", '{"n": 1}', *options, "--yes")).stderr
+    if since == "replaced":
         t.server.add("q", {"n": 9}, delay=HOUR, **DEBOUNCE)
-    adds = undo(output, code=3 if is_replaced else 0)
-    assert ([row["decision"] for row in adds], delayed(t)) == (([], [9]) if is_replaced else (["replaced"], [0]))
+    elif since == "ID reused":
+        run(*in_queue(t, "remove", "own", "--yes"))
+        t.server.add("q", {"n": 1}, jobId="own", delay=HOUR, **DEBOUNCE)
+    elif since == "edited":
+        edit(t, "own")
+    before = [row["data"] for row in rows(*in_queue(t, "jobs"))]
+    adds = undo(output, code=0 if since == "nothing" else 3)
+    after = [row["data"] for row in rows(*in_queue(t, "jobs"))]
+    assert ([row["decision"] for row in adds], after) == ((["replaced"], [{"n": 0}]) if since == "nothing" else ([], before))
+
+
+@on("bunqueue", "onceover")
+@pytest.mark.parametrize("is_reused", [False, True])
+def test_the_undo_of_an_add_deletes_only_its_own_failed_job(t, is_reused):
+    t.server.add_in_state("q", "failed", data={"n": 0}, jobId="sync")
+    output = run(*in_queue(t, "replay", "sync", "--data", '{"n": 1}', "--yes")).stderr
+    t.server.fail("q", t.server.take("q"))
+    if is_reused:
+        t.server.add_in_state("q", "failed", data={"n": 9}, jobId="sync")
+    undo(output, code=3 if is_reused else 0)
+    assert t.server.data("q", "sync") == {"n": 9 if is_reused else 0}
+
+
+def test_the_undo_of_an_http_replay_replaces_its_job(broker):
+    with broker.connect() as wire:
+        push(wire, "first", **REPLACING)
+        push(wire, "second", **REPLACING)
+    assert Client(broker).ask("POST", "/adds/1/replay")[0] == 200
+    [change] = {row["saved"]["change"] for row in rows("jobs", "--port", broker.port, "--removed") if "saved" in row}
+    bring_back(["replay", "--port", broker.port, "--queue", "q", "--change", change, "--yes"])
+    assert [row["data"] for row in rows("jobs", "--port", broker.port)] == [{"v": "second"}]
 
 
 @pytest.mark.parametrize("server", [SERVERS["bullmq"], SERVERS["onceover"], NEW_BUNQUEUE["sqlite"]], ids=["bullmq", "onceover", "bunqueue"])

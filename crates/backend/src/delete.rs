@@ -8,8 +8,8 @@ use crate::saving::Saved;
 use crate::tally::Uncounted;
 use crate::{
     AddJob, AddRequest, AddResult, Backend, Capability, CleanBatch, Cleaned, Decision, Deletions, Error, ErrorKind,
-    Guarded, Job, JobChange, JobState, Key, ListedJob, ListedSchedule, Outcome, Purge, QueueName, ReleaseKeys, Result,
-    System, Target,
+    Guarded, Job, JobChange, JobField, JobState, Key, ListedJob, ListedSchedule, Outcome, Purge, QueueName,
+    ReleaseKeys, Result, System, Target, digest,
 };
 use onceover_engine::model::key::{self, DecisionCode};
 
@@ -163,10 +163,16 @@ impl Guarded {
         self.read(self.backend.read_deferred_add(&row)).await.ok()??.job.data_digest()
     }
 
+    /// Identifies a job and its payload, even if its ID is reused. Returns `None` if the job is gone, or cannot be read.
+    pub async fn job_digest(&self, queue: &QueueName, id: &str) -> Option<String> {
+        let job = self.read(self.backend.load_job(&queue.to_string(), id, &[JobField::Data])).await.ok()??.job;
+        Some(digest(&format!("{} {} {id}", job.added_at?, job.data_digest()?)))
+    }
+
     /// Returns the [`JobCopy::displaced_by`](crate::saved::JobCopy::displaced_by) of the work that an add has deleted.
     async fn successor(&self, plan: &AddJob, added: &AddResult) -> Option<String> {
         match added.decision {
-            Decision::Created | Decision::Replaced => Some(added.job.clone()),
+            Decision::Created | Decision::Replaced => self.job_digest(&plan.request.queue, &added.job).await,
             Decision::DeferredUpdated => self.deferred_digest(plan).await,
             _ => None,
         }
@@ -263,6 +269,7 @@ impl Guarded {
         saved.settle(Ok(&outcomes));
         self.finish_replace(&plan.request, &mut added).await;
         if let Some(store) = store
+            && (!jobs.is_empty() || added.decision == Decision::Replaced)
             && let Some(successor) = self.successor(plan, &added).await
         {
             store.finish_add(&successor);

@@ -146,7 +146,7 @@ pub struct JobCopy {
     pub owner: Option<String>,
     /// Whether an add has deleted the job, and not a removal. Only a copy that is read from the store has this.
     pub is_displaced: bool,
-    /// What that add has put in its place, if that is known: the ID of a job, or the [`Guarded::deferred_digest`] of a deferred add.
+    /// What that add has put in its place, if that is known: a [`Guarded::job_digest`] or a [`Guarded::deferred_digest`].
     pub displaced_by: Option<String>,
     /// See [`AddRequest::is_bullmq`].
     pub is_bullmq: bool,

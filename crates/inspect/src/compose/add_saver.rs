@@ -82,8 +82,10 @@ impl SavingAdd {
             };
             let outcomes: Vec<Outcome> = jobs.iter().map(|job| outcome(job, &json, &saved)).collect();
             saved.settle(Ok(&outcomes[..]));
-            if let Some(id) = json["id"].as_str().filter(|_| json["replaced"].is_string()) {
-                archive.finish_add(id);
+            if let Some(id) = json["id"].as_str().filter(|_| json["replaced"].is_string() && !jobs.is_empty())
+                && let Some(successor) = backend.job_digest(&self.request.queue, id).await
+            {
+                archive.finish_add(&successor);
             }
             if json["duplicate"] == "keepLast" && failed_version.is_some() {
                 *self.saved_version.lock() = failed_version;

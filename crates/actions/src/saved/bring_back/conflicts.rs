@@ -37,7 +37,7 @@ impl BringBack {
             return false;
         }
         if !self.is_single
-            && let Some(id) = other_failed_job(saved, &plan.prediction)
+            && let Some(id) = other_failed_job(backend, saved, &plan.prediction).await
         {
             let text = format!(
                 "Its add would delete the failed job {}, whose payload may be newer. The copy is kept. {}",
@@ -116,22 +116,34 @@ impl BringBack {
     }
 }
 
-/// Returns whether the add would delete unfinished work that the copy's own change has not added.
-async fn deletes_other_work(backend: &Guarded, saved: &SavedJob, plan: &AddJob) -> bool {
-    let prediction = &plan.prediction;
-    let Some(own) = saved.copy.displaced_by.as_deref() else { return prediction.deletes_unfinished_work() };
-    if prediction.deletes_work_of(None) {
-        return backend.deferred_digest(plan).await.as_deref() != Some(own);
-    }
-    prediction.deletes_unfinished_work() && !prediction.deletes_work_of(Some(own))
+/// Returns the ID of the key's owner if the add deletes that job.
+pub(super) fn replaced_job(prediction: &Prediction) -> Option<&str> {
+    let owner = prediction.held.as_ref()?.owner.as_ref()?;
+    prediction.deletes_work_of(Some(&owner.id)).then_some(&owner.id)
 }
 
-/// Returns the failed job that the add would delete by reusing its ID, unless the copy's own change has added that job.
-fn other_failed_job<'a>(saved: &SavedJob, prediction: &'a Prediction) -> Option<&'a str> {
-    prediction.losses.iter().find_map(|loss| match loss {
-        Loss::FinishedJob(id, JobState::Failed, _) if saved.copy.displaced_by.as_ref() != Some(id) => Some(id.as_str()),
-        _ => None,
-    })
+/// Returns whether the add would delete unfinished work that the copy's own change has not added, or that was edited since.
+async fn deletes_other_work(backend: &Guarded, saved: &SavedJob, plan: &AddJob) -> bool {
+    if saved.copy.displaced_by.is_none() || !plan.prediction.deletes_unfinished_work() {
+        return plan.prediction.deletes_unfinished_work();
+    }
+    let deleted = match replaced_job(&plan.prediction) {
+        Some(id) => backend.job_digest(&plan.request.queue, id).await,
+        None => backend.deferred_digest(plan).await,
+    };
+    deleted != saved.copy.displaced_by
+}
+
+/// Works like [`deletes_other_work`], for a failed job whose ID the add would reuse. Returns that ID.
+async fn other_failed_job<'a>(backend: &Guarded, saved: &SavedJob, prediction: &'a Prediction) -> Option<&'a str> {
+    for loss in &prediction.losses {
+        if let Loss::FinishedJob(id, JobState::Failed, queue) = loss
+            && (saved.copy.displaced_by.is_none() || backend.job_digest(queue, id).await != saved.copy.displaced_by)
+        {
+            return Some(id);
+        }
+    }
+    None
 }
 
 fn on_its_own(saved: &SavedJob, advice: &str) -> String {
@@ -166,9 +178,8 @@ fn advice_for_held_key(prediction: &Prediction) -> (&'static str, String) {
 
 fn would_delete(prediction: &Prediction) -> String {
     let key = code(prediction.add.key.as_deref().unwrap_or_default());
-    let owner = prediction.held.as_ref().and_then(|held| held.owner.as_ref());
-    let (loss, release) = match owner.filter(|owner| prediction.deletes_work_of(Some(&owner.id))) {
-        Some(owner) => (format!("delete job {}", code(&owner.id)), ", or release the key first"),
+    let (loss, release) = match replaced_job(prediction) {
+        Some(id) => (format!("delete job {}", code(id)), ", or release the key first"),
         // A release can delete a deferred add.
         None => ("overwrite the key's deferred add".to_owned(), ""),
     };

@@ -15,7 +15,7 @@ use super::reservations::{Reservations, has_time_window, is_throttled};
 use super::send::{Step, linked, reach_primaries, send_batch};
 use super::{Copies, Progress, explain_missing, storage, text};
 use crate::adds::{self, AddReport, Warnings};
-use conflicts::IS_OLDER;
+use conflicts::{IS_OLDER, replaced_job};
 use onceover_activity::saved::{Returned, SavedJob, Selection};
 use onceover_backend::batch_checks::in_batch;
 use onceover_backend::budget::BATCH_SIZE;
@@ -189,7 +189,7 @@ impl BringBack {
             change: saved.change.clone(),
             replays: saved.replays,
             losses: Vec::new(),
-            may_replace: (!self.is_single).then(|| Vec::from_iter(saved.copy.displaced_by.clone())),
+            may_replace: (!self.is_single).then(Vec::new),
             seq: original.map(|add| add.seq),
             logged_replay: None,
             predecessor: None,
@@ -265,6 +265,9 @@ impl BringBack {
         // Otherwise, the prediction is for a key that will have been released.
         if !has_predecessor || !plan.prediction.deletes_unfinished_work() {
             step.losses = plan.prediction.loss_versions();
+            if let Some(ids) = &mut step.may_replace {
+                ids.extend(replaced_job(&plan.prediction).map(str::to_owned));
+            }
             if plan.prediction.decision.creates_work() {
                 self.record_prediction(copies, saved, &plan, has_predecessor).await?;
             }
