@@ -137,7 +137,7 @@ def test_saved_jobs_on_a_nearly_full_disk(disk, jobs, size, room_mib):
             assert wire.call("PUSHB", queue="q", jobs=[{"data": {"text": "x" * size}}] * 20)["ok"]
         removal = {"action": "remove", "jobs": {"by": "matching", "queue": "q", "filter": ""}}
         preview = broker.rpc({"type": "jobsPreview", **removal})
-        promised = int(re.search(r"too full.* A copy of (\d+) jobs", preview["copies"]["text"])[1])
+        promised = int(re.search(r"too full.* Copies of (\d+) jobs", preview["copies"]["text"])[1])
         result = broker.rpc({"type": "bulkJobs", "plan": preview["plan"], **removal})
         saved = jobs - int(re.search(r"No copy was saved of (\d+)", result["detail"])[1])
         assert promised <= saved < jobs and result["isWarning"]
