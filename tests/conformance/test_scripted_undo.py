@@ -6,6 +6,7 @@ import pytest
 from conformance.drivers import HOUR
 from conformance.test_incomplete_undo import TOO_LARGE
 from conformance.test_saved_jobs import SERVERS, in_queue, on, rows
+from conformance.test_saved_local import push
 
 pytestmark = pytest.mark.usefixtures("shared_files")
 
@@ -81,3 +82,14 @@ def test_a_job_of_a_flow_is_unsupported(t):
     t.server.fail("q", t.server.take("q"))
     [removed] = rows(*in_queue(t, "remove", parent, "--yes"))
     assert outcomes(t, removed["change"], 3) == {parent: "unsupported"}
+
+
+def test_a_recovery_that_deletes_a_job_has_the_change(broker):
+    with broker.connect() as wire:
+        push(wire, "failed", jobId="sync", maxAttempts=1)
+        push(wire, "dropped", jobId="sync")
+        pulled = wire.call("PULL", queue="q", owner="worker")
+        wire.call("FAIL", id="sync", token=pulled["token"])
+    local = ["--port", broker.port, "--queue", "q"]
+    [result] = rows("replay", *local, "--not-run", "--yes")
+    assert [row["data"] for row in rows("jobs", *local, "--removed", "--change", result["change"])] == [{"v": "failed"}]

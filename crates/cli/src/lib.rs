@@ -175,7 +175,9 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<A
         Operation::Change(mut options) => {
             change::change(&select(&mut options.queue).await?, &address, archive, &options, recorder).await
         }
-        Operation::Recover(mut options) => recover::recover(&select(&mut options.queue).await?, &options).await,
+        Operation::Recover(mut options) => {
+            recover::recover(&select(&mut options.queue).await?, archive, &options).await
+        }
         Operation::Replay(mut options) => {
             add::replay(&select(&mut options.queue).await?, &address, archive, options).await
         }

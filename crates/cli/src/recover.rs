@@ -1,8 +1,10 @@
 //! `onceoverd replay --not-run`: replays a queue's missing work.
 
 use crate::add::payload_excerpt;
+use crate::saved::with_receipt;
 use crate::{CHANGED, FAILURE, note, print_result, progress, search};
 use onceover_actions::recovery::{Options, Progress, Recovery, require_add_log};
+use onceover_activity::saved::Archive;
 use onceover_args::client::RecoverOptions;
 use onceover_backend::status::{AddStatus, StatusList};
 use onceover_backend::{Add, AddsMode, Backend, Error, ErrorKind, Guarded};
@@ -11,7 +13,7 @@ use onceover_views::query::limits::SAMPLE_ROWS;
 use onceover_views::text::{plural, visible};
 use serde_json::json;
 
-pub async fn recover(backend: &Guarded, args: &RecoverOptions) -> Result<u8, Error> {
+pub async fn recover(backend: &Guarded, archive: &Archive, args: &RecoverOptions) -> Result<u8, Error> {
     require_add_log(backend)?;
     let adds = select(backend, args).await?;
     let mut recovery = Recovery::new(Options { only_missing: true, oldest_first: args.oldest_first });
@@ -33,7 +35,7 @@ pub async fn recover(backend: &Guarded, args: &RecoverOptions) -> Result<u8, Err
         let queue = step.plan.request.queue.clone();
         if let Some(report) = sent.send(backend, step).await {
             let row = json!({ "add": seq, "decision": report.result.decision.as_str(), "job": report.result.job });
-            print_result(args.json, &queue.in_json(row));
+            print_result(args.json, &with_receipt(archive, queue.in_json(row)));
         }
         if sent.error.is_some() {
             break;

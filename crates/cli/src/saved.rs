@@ -135,7 +135,7 @@ pub async fn bring_back(
     if plan.total() == 0 {
         print_skipped(args.json, &plan.skipped);
         recorder.inspect(|recorder| recorder.explain_refusal(&plan.refusal()));
-        if plan.already_back + plan.left_out() == 0
+        if plan.skipped.is_empty()
             && let Some(id) = &args.id
             && let Ok((named, _)) = server.for_change(queue).await
             // An existing job is not the removed one that had its ID.

@@ -234,7 +234,7 @@ impl<'a> SavedSource<'a> {
         if plan.total() == 0 {
             let mut sentences = [vec![plan.summary()], plan.warnings()].concat();
             // The Removed tab keeps offering a change whose jobs may come back later.
-            if copies.selection.change.is_some() && plan.left_out() + plan.already_back > 0 {
+            if copies.selection.change.is_some() && !plan.skipped.is_empty() {
                 sentences
                     .push("To undo another removal, use the menu of one of its jobs on the Removed tab.".to_owned());
             }

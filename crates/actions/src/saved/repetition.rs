@@ -134,16 +134,11 @@ impl Repetition {
         }
     }
 
-    /// Returns whether the job is known to have come back.
-    pub fn is_certain(&self) -> bool {
-        !matches!(self.kind, Kind::Ambiguous | Kind::Unchecked | Kind::Deferred | Kind::Sent)
-    }
-
     pub fn skip_reason(&self) -> SkipReason {
         match self.kind {
+            Kind::Ambiguous | Kind::Unchecked | Kind::Deferred | Kind::Sent => SkipReason::MayBeBack,
             Kind::RemovedAgain => SkipReason::RemovedAgain,
-            _ if self.is_certain() => SkipReason::AlreadyBack,
-            _ => SkipReason::MayBeBack,
+            _ => SkipReason::AlreadyBack,
         }
     }
 

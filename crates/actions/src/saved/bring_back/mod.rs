@@ -58,8 +58,6 @@ pub struct BringBack {
     pub is_unverified: bool,
     /// The first reason why a job may not have been removed, and may have run instead.
     pub doubt: Option<&'static str>,
-    /// The skipped jobs that are known to have come back.
-    pub already_back: u64,
     /// The skipped copies whose add another command may still be sending.
     in_flight: Vec<i64>,
     /// A warning if the removal deleted other jobs without a copy.
@@ -144,7 +142,6 @@ impl BringBack {
         for (index, number) in numbers.iter().enumerate() {
             let Some(saved) = copies.get(*number)? else { continue };
             if found.is_outdated(&saved) {
-                self.count_back(&saved, saved.replayed_as.is_some());
                 let reason = if saved.replayed_as.is_some() { SkipReason::AlreadyBack } else { SkipReason::MayBeBack };
                 self.skip(&saved, reason, "concurrent", CONCURRENT);
                 continue;
@@ -206,7 +203,6 @@ impl BringBack {
         if let Some(repetition) = &repetition
             && !(self.repeats && repetition.can_be_repeated(self.is_single))
         {
-            self.count_back(saved, repetition.is_certain());
             facts.reservations.record_back(saved);
             self.skip(
                 saved,
@@ -291,16 +287,11 @@ impl BringBack {
 
     /// Jobs with the same `kind` share the text of the first.
     fn skip(&mut self, saved: &SavedJob, reason: SkipReason, kind: &'static str, text: impl Into<String>) {
+        if reason == SkipReason::MayBeBack && saved.may_be_back() {
+            self.in_flight.push(saved.number);
+        }
         self.skipped.push(SkippedJob::new(saved, reason));
         self.skip_remarks.add(kind, saved, text);
-    }
-
-    fn count_back(&mut self, skipped: &SavedJob, is_certain: bool) {
-        if is_certain {
-            self.already_back += 1;
-        } else if skipped.replays > 0 && skipped.replayed_as.is_none() {
-            self.in_flight.push(skipped.number);
-        }
     }
 
     fn record_doubts(&mut self, backend: &Guarded, saved: &SavedJob, presence: Option<&Presence>) {
@@ -395,7 +386,7 @@ impl BringBack {
 
     /// Says why a plan is empty, for the activity log, which must not quote the reasons of skipped jobs.
     pub fn refusal(&self) -> String {
-        if self.already_back > 0 && self.left_out() == 0 {
+        if !self.skipped.is_empty() && self.left_out() == 0 {
             return ALREADY_BACK.to_owned();
         }
         self.summary()
@@ -403,7 +394,8 @@ impl BringBack {
 
     /// Counts the skipped jobs, except those that are known to be back already.
     pub fn left_out(&self) -> u64 {
-        self.skipped.len() as u64 - self.already_back
+        let is_back = |job: &SkippedJob| matches!(job.reason, SkipReason::AlreadyBack | SkipReason::RemovedAgain);
+        self.skipped.iter().filter(|job| !is_back(job)).count() as u64
     }
 
     pub fn warnings(&self) -> Vec<String> {
