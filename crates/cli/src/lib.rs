@@ -175,9 +175,7 @@ async fn dispatch(request: Request, recorder: Option<&Recorder>, archive: &Arc<A
         Operation::Change(mut options) => {
             change::change(&select(&mut options.queue).await?, &address, archive, &options, recorder).await
         }
-        Operation::Recover(mut options) => {
-            recover::recover(&select(&mut options.queue).await?, archive, &options).await
-        }
+        Operation::Recover(mut args) => recover::recover(&select(&mut args.queue).await?, archive, &args).await,
         Operation::Replay(mut options) => {
             add::replay(&select(&mut options.queue).await?, &address, archive, options).await
         }
